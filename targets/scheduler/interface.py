@@ -11,8 +11,9 @@ import datetime
 import enum
 import functools
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
@@ -25,8 +26,21 @@ NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
 """A function that returns the first match of an expression after a time, in that time's zone."""
 
 
+ADDING: Final = ("add", "add_interval", "add_once")
+"""The operations that add a job with a cron expression, an interval or one due time."""
+OPERATIONS: Final = (
+    *ADDING,
+    *("remove", "run_due", "pause", "resume", "restart"),
+    *life_cycle.OPERATIONS,
+)
+"""The keys of the setting `methods`."""
+
+
 class JobScheduler(Protocol):
-    """A scheduler of named cron jobs. `now` is in UTC, and equals the virtual clock."""
+    """A scheduler of named jobs. `now` is in UTC, and equals the virtual clock.
+
+    If `add` takes a callback, its calls count as the runs. With timers, it needs no `run_due`.
+    """
 
     def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
         """Add a job with an unused name. The zone is `UTC` unless `zones` is declared."""
@@ -36,6 +50,16 @@ class JobScheduler(Protocol):
 
     def run_due(self, now: datetime.datetime) -> Iterable[str]:
         """Run the jobs that are due, and return the job's name for each run."""
+
+
+class OtherJobs(Protocol):
+    """The optional methods for other kinds of job. Either can take the place of `add`."""
+
+    def add_interval(self, name: str, interval: int) -> None:
+        """Add a job that runs every `interval` seconds."""
+
+    def add_once(self, name: str, due: datetime.datetime) -> None:
+        """Add a job that runs once."""
 
 
 class Pausing(Protocol):
@@ -55,6 +79,21 @@ class Restarting(Protocol):
         """Discard the state in memory, and load the saved state."""
 
 
+class Behavior(enum.StrEnum):
+    """The things that a job's callback may do when it is called."""
+
+    FAILS = "fails"
+    REMOVES_ITSELF = "removes itself"
+
+
+class Run(NamedTuple):
+    """One call of a job's callback."""
+
+    name: str
+    at_s: float
+    behavior: Behavior | None = None
+
+
 SYNTAX: Final = ("names", "sunday-7", "open-steps", "wrapping-ranges")
 
 
@@ -65,6 +104,14 @@ class Trait(enum.StrEnum):
     """It can pause and resume a job."""
     RESTART = "restart"
     """It has the operation `restart`."""
+    ADD_INTERVAL = "add-interval"
+    ADD_ONCE = "add-once"
+    """It has jobs with an interval, or with one due time."""
+    VALIDATION = "validation"
+    """It rejects an invalid expression on purpose, so it gets all kinds of them."""
+    FAILING_JOBS = "failing-jobs"
+    SELF_REMOVAL = "self-removal"
+    """It calls callbacks, which may raise an exception or remove their own job."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -73,8 +120,11 @@ class Features:
 
     missed: str = feature("", choices=("once", "all", "skip"))
     """Whether a late tick makes up for missed runs with one run, with all of them, or with none."""
-    grace: float = feature(1.0)
-    """The seconds after a due time for which a tick is not late."""
+    grace: float = feature(59.0)
+    """The seconds after a due time for which a tick or a timer is not late.
+
+    cron takes a job to be due for as long as its minute matches.
+    """
     days: str = feature("", choices=("either", "both"))
     """Whether a day must match one of two restricted day fields, or both."""
     syntax: tuple[str, ...] = feature((), choices=SYNTAX)
@@ -83,6 +133,10 @@ class Features:
     """The weekday that has the number 0."""
     zones: bool = feature(False)
     """Whether expressions can apply in time zones other than UTC."""
+    validates: bool = feature(False)
+    """Whether it gets invalid expressions although it lacks the trait `validation`."""
+    persistent: bool = feature(False)
+    """Whether a new instance on the same path has the jobs of the old one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -97,6 +151,13 @@ class Parts:
     names: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """The subject's own name for each method that it has, or for `next_time`."""
     is_asynchronous: bool = False
+    has_threads: bool = False
+    has_timers: bool = False
+    """Whether jobs run by themselves as time passes, rather than at a tick."""
+    behaviors: tuple[Behavior, ...] = ()
+    """The things that the callbacks of its jobs may do."""
+    rejections: tuple[type[Exception], ...] | None = None
+    """The further errors that reject an invalid expression, or None if it gets only valid ones."""
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")

@@ -22,6 +22,15 @@ RUNS: Final = Rule(
     _CRONTAB,
     needs=("weekday-zero",),
 )
+TIMERS: Final = Rule(
+    "timers",
+    "A scheduler with timers runs a job soon after it is due.",
+    _CRONTAB,
+    needs=("grace", "weekday-zero"),
+)
+IMPOSSIBLE: Final = Rule(
+    "impossible", "An expression that matches no day is rejected, or never due.", _CRONTAB
+)
 INACTIVE: Final = Rule("inactive", "A removed or paused job does not run.", _CRONTAB)
 LATE_TICKS: Final = Rule(
     "late-ticks",

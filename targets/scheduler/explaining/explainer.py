@@ -20,11 +20,16 @@ _CALLS: Final = {
     "pause": "a paused job",
     "resume": "a resumed job",
     "restart": "a restart",
+    "add_interval": "an interval",
+    "add_once": "a one-off job",
+    "add_invalid": "an invalid expression",
+    "next_invalid": "an invalid expression",
+    "close": "closing",
 }
 
 
 def assess(failed: FailedCase) -> Assessment | None:
-    """Return the assessment for the user's code, which gets only valid expressions."""
+    """Return the assessment for the user's code."""
     parts, violation = failed.subject, failed.violation
     if not isinstance(parts, OwnParts):
         return None
@@ -52,7 +57,7 @@ def explain(failed: FailedCase) -> Explanation | None:
     needs: tuple[str, ...] = ()
     if can_replay(error):
         story, error = reduced(parts, log.operations, error)
-        needs = (culprit,) if (culprit := _culprit(failed)) else tuple(_needs(story))
+        needs = (culprit,) if (culprit := _culprit(failed)) else tuple(dict.fromkeys(_needs(story)))
     else:
         story = log.operations if parts.next_time is None else log.operations[-1:]
     expected, script = writing.written(parts, story, error)
@@ -63,6 +68,11 @@ def _needs(story: Sequence[Operation]) -> Iterator[str]:
     """Yield all that a reduced story has, beyond one tick of one job that is due every minute."""
     names = [operation.name for operation in story]
     yield from (_CALLS[name] for name in names if name in _CALLS)
+    for name, arguments in story:
+        if name == "behave":
+            yield f"a job that {arguments[-1]}"
+        elif name == "reopen":
+            yield "reopening" if arguments[-1] else "reopening without closing"
     if len(set(filter(None, map(job_of, story)))) > 1:
         yield "a second job"
     if names.count("run_due") > 1 or names.count("next_time") > 1:

@@ -11,12 +11,16 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operatio
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
 from fuzzfarm.targets.scheduler.checks.due.model import slots
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
-from fuzzfarm.targets.scheduler.explaining.calls import CallWriter, number_literal, time_literal
+from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
 from fuzzfarm.targets.scheduler.explaining.observing import Outcome
+from fuzzfarm.targets.scheduler.explaining.times import number_literal, time_literal
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
-from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, SAMPLE, SAMPLE_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_samples import SAMPLE, SAMPLE_S
 from fuzzfarm.targets.scheduler.subjects.code_times import Form
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.scripts import Step
 
 
@@ -28,7 +32,7 @@ class NextTimeWriter:
         self._example = sampled[0].calls[-1].value
 
     @staticmethod
-    def sample() -> list[Operation]:
+    def sample(_parts: OwnParts) -> list[Operation]:
         """Return a story that shows the type of an answer."""
         return [Operation("next_time", (SAMPLE_S, SAMPLE, "UTC"))]
 
@@ -50,6 +54,8 @@ class NextTimeWriter:
         """Return the last question, with the times that the oracle accepts."""
         after_s, _, zone = story[-1].arguments
         call, made = self.call(story[-1]), outcome.calls[-1]
+        if story[-1].name == "next_invalid":
+            return _no_answer(call, made)
         example = self._example
         times = [*self._right_times(*story[-1].arguments)]
         result, answers = call, [self._answer(it, after_s, example) for it in times]
@@ -90,3 +96,8 @@ class NextTimeWriter:
         if example < LONGEST_DELAY_S * scale:
             return f"pytest.approx({delay_s * scale:.15g}, abs={scale / 1000:g})"
         return number_literal(moment, moment.timestamp() * scale)
+
+
+def _no_answer(call: str, made: Call) -> Ending:
+    script = scripts.asserting(scripts.Setting(()), {"answer": call}, "not answer", may_reject=True)
+    return Ending("a rejection, or None", Step(call, story_scripts.outcome_of(made)), script.test)

@@ -2,20 +2,36 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use
 from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks.due.steps import due_time
+from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
 from fuzzfarm.targets.toolkit import calls, source_lines
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
+
+_ARGUMENTS: Final = {
+    "add": ("name", "expression", "zone"),
+    "add_invalid": ("name", "expression"),
+    "add_interval": ("name", "interval"),
+    "add_once": ("name", "delay_s", "zone"),
+    "behave": ("name", "behavior"),
+    "reopen": ("is_closed",),
+    "run_due": ("ticks",),
+}
+"""The arguments of each operation after its time. Any other has at most a name."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -25,37 +41,97 @@ class Outcome:
     calls: Sequence[Call] = ()
     runs: Sequence[str] = ()
     """The names of the jobs that a tick has run."""
-    has_called: bool = False
-    """Whether it has called their callbacks."""
+    ticks: int = 1
+    """How often the tick was made, because an exception has ended it."""
+    totals: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    """The number of calls of each job's callback so far."""
+    instance: object = None
     line: SourceLine | None = None
 
 
+def values_of(operation: Operation) -> dict[str, Any]:
+    """Return the values of an operation on a scheduler by their roles."""
+    at_s, *rest = operation.arguments
+    values: dict[str, Any] = {"now": moment_of(at_s), "zone": "UTC"}
+    values |= zip(_ARGUMENTS.get(operation.name, ("name",)), rest, strict=False)
+    if operation.name == "add_once":
+        values["due"] = moment_of(due_time(at_s, rest[1]), rest[2])
+    return values
+
+
 def observe(parts: OwnParts, story: Sequence[Operation]) -> tuple[list[Outcome], ClockUse]:
-    """Run a story without waits and without the model. Return the outcome of each operation."""
-    outcomes = []
-    with clock_use.observing(parts.code) as (use, timeline_type), contextlib.ExitStack() as stack:
-        subject: Any = None
-        for name, (at_s, *rest) in story:
-            if name in ("create", "next_time"):
-                stack.close()
-                timeline = timeline_type(begin_s=at_s, is_asynchronous=parts.is_asynchronous)
-                stack.enter_context(timeline)
-            timeline.wait(at_s - timeline.time())
-            now = moment_of(at_s)
-            with _watching(parts) as outcome:
-                outcomes.append(outcome)
-                if parts.next_time is not None:
-                    parts.next_time(timeline)(rest[0], moment_of(at_s, rest[1]))
-                elif name == "create" and parts.scheduler is not None:
-                    subject = parts.scheduler(timeline)
-                elif name == "add":
-                    subject.add(rest[0], rest[1], now, rest[2])
-                elif name == "run_due":
-                    outcome.runs = subject.run_due(now)
-                    outcome.has_called = subject.has_called
-                else:
-                    getattr(subject, name)(*rest, *[now] * (name in ("resume", "restart")))
+    """Run a story without the model. Return the outcome of each operation.
+
+    Each operation has its time as its first argument. `look` only lets time pass.
+    """
+    outcomes: list[Outcome] = []
+    with clock_use.observing(parts.code) as (use, timeline_type):
+        starts = ("create", "next_time", "next_invalid")
+        begins = [index for index, operation in enumerate(story) if operation.name in starts]
+        for begin, end in zip(begins, [*begins[1:], len(story)], strict=True):
+            timeline = timeline_of(parts, story[begin].arguments[0], timeline_type)
+            with contextlib.suppress(Exception), timeline:  # closing may be what fails
+                outcomes += _outcomes(parts, story[begin:end], timeline)
     return outcomes, use
+
+
+def _outcomes(parts: OwnParts, story: Sequence[Operation], timeline: Timeline) -> list[Outcome]:
+    with _watching(parts) as first:
+        if parts.next_time is not None:
+            at_s, expression, zone = story[0].arguments
+            parts.next_time(timeline)(expression, moment_of(at_s, zone))
+        elif parts.shape is not None:
+            scheduler = OwnScheduler(parts.shape, timeline)
+            first.instance = scheduler.instance.value
+    outcomes = [first]
+    for operation in story[1:]:
+        _wait_until(scheduler, timeline, operation.arguments[0])
+        earlier = [run.name for run in scheduler.take_runs()]
+        with _watching(parts) as outcome:
+            _make(scheduler, operation, outcome)
+        _wait_until(scheduler, timeline, timeline.time())
+        called = [run.name for run in scheduler.take_runs()]
+        outcome.runs = called or outcome.runs
+        outcome.totals = outcomes[-1].totals + collections.Counter([*earlier, *called])
+        outcomes.append(outcome)
+    return outcomes
+
+
+def _wait_until(scheduler: OwnScheduler, timeline: Timeline, at_s: float) -> None:
+    while True:
+        with contextlib.suppress(Exception):  # the failure of the story is known
+            scheduler.wait(max(at_s - timeline.time(), 0))
+        if timeline.time() > at_s - 1e-6:
+            return
+
+
+def _make(scheduler: OwnScheduler, operation: Operation, outcome: Outcome) -> None:
+    values = values_of(operation)
+    name, now = values.get("name", ""), values["now"]
+    match operation.name:
+        case "add" | "add_invalid":
+            scheduler.add(name, values["expression"], now, values["zone"])
+        case "add_interval":
+            scheduler.add_interval(name, values["interval"])
+        case "add_once":
+            scheduler.add_once(name, values["due"])
+        case "remove" | "pause":
+            getattr(scheduler, operation.name)(name)
+        case "resume":
+            scheduler.resume(name, now)
+        case "behave":
+            scheduler.set_behavior(name, values["behavior"])
+        case "restart":
+            scheduler.restart(now)
+        case "reopen":
+            scheduler.reopen(is_closed=values["is_closed"])
+        case "close":
+            scheduler.close()
+        case "run_due":
+            outcome.ticks = values.get("ticks", 1)
+            for _ in range(outcome.ticks):
+                with contextlib.suppress(Exception):  # the record of the call has the error
+                    outcome.runs = [*outcome.runs, *scheduler.run_due(now)]
 
 
 @contextlib.contextmanager

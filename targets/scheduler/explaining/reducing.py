@@ -7,9 +7,10 @@ first of those times, and follows the waits, which may refer to the next due tim
 from __future__ import annotations
 
 import calendar
+import contextlib
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Operation,
@@ -18,9 +19,10 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
 )
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
-from fuzzfarm.targets.scheduler.checks.due.runs import NAMES, Runs
+from fuzzfarm.targets.scheduler.checks.due.runs import Runs
+from fuzzfarm.targets.scheduler.checks.due.steps import NAMES
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
-from fuzzfarm.targets.scheduler.interface import Features, Parts
+from fuzzfarm.targets.scheduler.interface import ADDING, Features, Parts
 from fuzzfarm.targets.toolkit import same_failure
 
 T = TypeVar("T")
@@ -29,11 +31,22 @@ MOST_REPLAYS: Final = 150
 PLAIN_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 30))
 _PLAIN_DELAYS_S: Final = (1, 0, 61, 60, 121, 120, 601)
 """The seconds after a due time. A tick at the exact time is only kept if the bug needs it."""
+_PLAIN_LENGTHS_S: Final = (60, 600, 3600, 86_400)
 _EVERY_MINUTE: Final = "* * * * *"
 HOURLY: Final = "30 * * * *"
 """The plain expression for a bug that needs minutes in which the job is not due."""
 _AFTER_LEAP_DAY_S: Final = calendar.timegm((2024, 3, 1, 0, 0, 0))
 _LEAP_YEAR: Final = 2024
+_ADDING: Final = (*ADDING, "add_invalid")
+_STEPS: Final = {
+    "add": "add_job",
+    "remove": "remove_job",
+    "behave": "set_behavior",
+    "restart": "restart_now",
+    "reopen": "reopen_now",
+    "close": "close",
+}
+"""The method of the machine for an operation."""
 
 
 def reduced(
@@ -51,10 +64,12 @@ def reduced(
             _play(state, candidate)
         except Exception as raised:  # it may be the failure, or another one
             if same_failure.is_same(raised, error):
-                errors[tuple(state.log.operations)] = raised
-                return state.log.operations
+                played = [*state.log.operations]
+                errors[tuple(played)] = raised
+                return played
         finally:
-            state.teardown()
+            with contextlib.suppress(Exception):  # a story that needs closing ends with it
+                state.teardown()
         return None
 
     reduction = Reduction(operations, replay, lambda _: 1, MOST_REPLAYS)
@@ -68,38 +83,45 @@ def reduced(
 def _play(state: Runs | NextTimes, story: Sequence[Operation]) -> None:
     """Make the calls of a story, except for those that are not valid at their turn."""
     if isinstance(state, NextTimes):
-        for _, (after_s, state.expression, state.zone) in story:
-            state.check(after_s)
+        for kind, (after_s, state.expression, state.zone) in story:
+            if kind == "next_invalid":
+                state.check_invalid(after_s, state.expression)
+            else:
+                state.check(after_s)
         return
     if not story or story[0].name != "create":
         return
     for operation in story:
-        match operation:
-            case ("create", (begin_s,)):
-                state.create(begin_s)
-            case ("wait", when):
-                state.wait(when)
-            case ("add", (_, name, expression, zone)) if name not in state.jobs:
-                state.add_job(name, expression, zone)
-            case ("remove", (_, name)) if name in state.jobs:
-                state.remove_job(name)
-            case ("pause" | "resume", (_, name)) if name in state.jobs:
-                if state.jobs[name].is_paused == (operation.name == "resume"):
-                    state.toggle_job(name)
-            case ("restart", _):
-                state.restart_now()
-            case ("run_due", _):
-                state.run_due()
+        _make(state, operation)
+
+
+def _make(state: Runs, operation: Operation) -> None:
+    kind, (_, *rest) = operation
+    name = job_of(operation)
+    if kind in _ADDING:
+        if name not in state.jobs:
+            getattr(state, _STEPS.get(kind, kind))(*rest)
+    elif kind in ("pause", "resume"):
+        if name in state.present and state.jobs[name].is_paused == (kind == "resume"):
+            state.toggle_job(name)
+    elif kind == "wait":
+        state.wait(operation.arguments)
+    elif kind == "create":
+        state.create(*operation.arguments)
+    elif kind == "run_due":
+        state.run_due()
+    elif kind in _STEPS and (not name or name in state.present):
+        getattr(state, _STEPS[kind])(*rest)
 
 
 def job_of(operation: Operation) -> str:
     """Return the name of the job that an operation changes, or an empty string."""
-    is_named = operation.name in ("add", "remove", "pause", "resume")
+    is_named = operation.name in (*_ADDING, "remove", "pause", "resume", "behave")
     return operation.arguments[1] if is_named else ""
 
 
 def _with_one_job(story: Sequence[Operation]) -> Iterator[list[Operation]]:
-    for name in NAMES:
+    for name in sorted(set(filter(None, map(job_of, story)))):
         yield [operation for operation in story if job_of(operation) in ("", name)]
 
 
@@ -120,13 +142,16 @@ def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
 def _is_plain(story: Sequence[Operation]) -> bool:
     jobs = {arguments[1:3] for name, arguments in story if name == "add"}
     is_plain_job = all(expression in (_EVERY_MINUTE, HOURLY) for _, expression in jobs)
-    return len(jobs) <= 1 and is_plain_job and story[0].arguments == (PLAIN_START_S,)
+    return is_plain_job and story[0].arguments == (PLAIN_START_S,)
 
 
 def _variants(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
-    if story[0].name == "create" and not _is_plain(story):
+    has_cron_job = any(operation.name == "add" for operation in story)
+    if has_cron_job and not _is_plain(story):
         for one_job in filter(lambda it: any(map(job_of, it)), _with_one_job(story)):
             yield from _with_plain_times(one_job)
+        if len(set(filter(None, map(job_of, story)))) > 1:
+            yield from _with_plain_times(story)
     yield from _with_simpler_jobs(features, story)
     yield from _with_simpler_times(story)
     yield from _with_first_names(story)
@@ -140,6 +165,23 @@ def _with_simpler_jobs(features: Features, story: list[Operation]) -> Iterator[l
             for simpler in _simpler_expressions(expression):
                 if _has_days(simpler, features):
                     yield replaced(story, index, Operation(name, (*first, simpler, zone)))
+        for simpler_arguments in _simpler_arguments(name, arguments):
+            yield replaced(story, index, Operation(name, simpler_arguments))
+
+
+def _simpler_arguments(name: str, arguments: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
+    if name == "reopen":
+        yield arguments[0], True
+    if name == "add_once":
+        yield *arguments[:3], "UTC"
+    if name in ("add_interval", "add_once"):
+        for length_s in _before(arguments[2], _PLAIN_LENGTHS_S):
+            yield tuple(replaced(arguments, 2, length_s))
+    if name in ("add_invalid", "next_invalid"):
+        position = 2 if name == "add_invalid" else 1
+        fields = arguments[position].split(" ")
+        for index in range(len(fields)):
+            yield tuple(replaced(arguments, position, " ".join(replaced(fields, index, "*"))))
 
 
 def _with_simpler_times(story: list[Operation]) -> Iterator[list[Operation]]:
@@ -148,7 +190,7 @@ def _with_simpler_times(story: list[Operation]) -> Iterator[list[Operation]]:
             anchor = NAMES[0] if arguments[0] == "now" else arguments[0]
             for when in _before(arguments, [(anchor, delay_s) for delay_s in _PLAIN_DELAYS_S]):
                 yield replaced(story, index, Operation(name, when))
-        elif name in ("create", "next_time"):
+        elif name in ("create", "next_time", "next_invalid"):
             at_s, *rest = arguments
             rounded = (at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
             for plain_s in _before(

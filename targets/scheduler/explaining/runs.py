@@ -3,111 +3,196 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
 from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
-from fuzzfarm.targets.scheduler.explaining.observing import Outcome
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
-from fuzzfarm.targets.scheduler.subjects.code import SAMPLE, SAMPLE_S, OwnParts
+from fuzzfarm.targets.scheduler.explaining.observing import Outcome, values_of
+from fuzzfarm.targets.scheduler.interface import ADDING, Behavior
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_samples import (
+    SAMPLE,
+    SAMPLE_DELAY_S,
+    SAMPLE_S,
+    TICKS_S,
+)
 from fuzzfarm.targets.toolkit.literals import literal
-from fuzzfarm.targets.toolkit.scripts import Step
+from fuzzfarm.targets.toolkit.scripts import Step, indented
 
 _RUNS: Final = {0: "no run", 1: "one run"}
+ADDING_STEPS: Final = (*ADDING, "add_invalid")
+_SAMPLE_TIMING: Final[dict[str, tuple[Any, ...]]] = {
+    "add": (SAMPLE, "UTC"),
+    "add_interval": (SAMPLE_DELAY_S,),
+    "add_once": (SAMPLE_DELAY_S, "UTC"),
+}
 
 
 class RunsWriter:
     """The writer of the calls to a scheduler."""
 
     def __init__(self, parts: OwnParts, calls: CallWriter, sampled: Sequence[Outcome]) -> None:
-        self._parts, self._calls = parts, calls
-        self._callbacks: set[str] = set()
-        ticks = sampled[2:]
+        assert parts.shape is not None, "the subject is a scheduler"
+        self._parts, self._shape, self._calls = parts, parts.shape, calls
+        self._callbacks: dict[str, Behavior | None] = {}
+        self._instance = sampled[0].instance
+        self._may_have_run = False
+        ticks = [] if self._shape.has_callbacks else sampled[2:]
         results = [tick.calls[0].value for tick in ticks]
         self._may_be_none = any(result is None for result in results)
-        self._is_lazy = any(isinstance(it, Iterable) and not isinstance(it, list) for it in results)
+        self._is_lazy = any(
+            isinstance(tick.calls[0].value, Iterable) and not isinstance(tick.calls[0].value, list)
+            for tick in sampled[2:]
+            if tick.calls
+        )
         self._run = next((run for tick in ticks for run in _returned(tick)), None)
         """An example of the objects that stand for the runs, or None if there are none."""
 
     @staticmethod
-    def sample() -> list[Operation]:
+    def sample(parts: OwnParts) -> list[Operation]:
         """Return a story that shows how the scheduler reports no run, and a run."""
-        ticks = (Operation("run_due", (SAMPLE_S + it,)) for it in (0, 30, 31, 60, 90, 91, 691))
+        kind = next(operation for operation in ADDING if operation in parts.names)
+        step = "run_due" if "run_due" in parts.names else "look"
+        delays_s = (0, *TICKS_S[kind][: 3 if parts.has_timers else None])
         return [
             Operation("create", (SAMPLE_S,)),
-            Operation("add", (SAMPLE_S, "a", SAMPLE, "UTC")),
-            *ticks,
+            Operation(kind, (SAMPLE_S, "a", *_SAMPLE_TIMING[kind])),
+            *(Operation(step, (SAMPLE_S + delay_s,)) for delay_s in delays_s),
         ]
 
     def call(self, operation: Operation) -> str:
-        """Return the statement for an operation."""
-        at_s, *rest = operation.arguments
-        values = dict(zip(("name", "expression", "zone"), rest, strict=False), now=moment_of(at_s))
-        if operation.name == "create":
-            return f"scheduler = {self._calls.creation(values)}"
-        call = self._calls.method(operation.name, values)
-        if operation.name != "run_due":
-            return call
+        """Return the statements for an operation."""
+        life, values = self._shape.life, values_of(operation)
+        creation = [
+            f"scheduler = {self._calls.creation(values)}"
+            if operation.name in ("create", "reopen")
+            else "",
+            *life.spelled_opening(self._instance, "scheduler"),
+        ]
+        closing = life.spelled_closing(self._instance, "scheduler")
+        match operation:
+            case ("create", _):
+                return "\n".join(creation)
+            case ("reopen", (_, is_closed)):
+                return "\n".join([*closing, *creation] if is_closed else creation)
+            case ("close", _):
+                return "\n".join(closing)
+            case ("add_invalid", _):
+                return self._calls.method("add", values)
+            case ("run_due", _):
+                return self._tick(self._calls.method("run_due", values))
+        return self._calls.method(operation.name, values)
+
+    def _tick(self, call: str) -> str:
         if self._run is not None and self._may_be_none:
             call = f"({call} or [])"
         if self._run is not None and (name := _name_in(self._run)):
             return f"[{name} for run in {call}]"
         return f"list({call})" if self._is_lazy else call
 
-    @property
-    def _uses_callbacks(self) -> bool:
-        return self._run is None
-
     def preparation(self, operation: Operation) -> list[Step]:
-        """Return the statement that makes the callback for a new job, if it needs one."""
-        if operation.name != "add" or not self._parts.calls["add"].takes("callback"):
+        """Return the statements that make the callback for a new job, if it needs one."""
+        mock = "mock.AsyncMock" if self._shape.awaits_callbacks else "mock.Mock"
+        if operation.name == "create" and self._shape.constructor.takes("listener"):
+            return [Step(f"jobs = collections.defaultdict({mock})")]
+        if operation.name not in ADDING_STEPS:
             return []
-        name = operation.arguments[1]
-        if name in self._callbacks:
+        name, method = operation.arguments[1], operation.name.removesuffix("_invalid")
+        is_known, behavior = name in self._callbacks, self._callbacks.get(name)
+        self._callbacks[name] = None
+        if behavior is not None:
+            return [Step(f"{self._callback(name)}.side_effect = None")]
+        if is_known or not self._parts.calls[method].takes("callback"):
             return []
-        self._callbacks.add(name)
-        return [Step(f"job_{name} = mock.{'Async' * self._parts.is_asynchronous}Mock()")]
+        return [Step(f"job_{name} = {mock}()")]
+
+    def _callback(self, name: str) -> str:
+        has_listener = self._shape.constructor.takes("listener")
+        return f"jobs[{literal(name)}]" if has_listener else f"job_{name}"
 
     def steps(self, operation: Operation, outcome: Outcome) -> list[Step]:
-        """Return a call that precedes the failure."""
-        call, result = self.call(operation), outcome.calls[0].value
+        """Return an operation that precedes the failure."""
+        self._may_have_run |= operation.name == "run_due" or bool(outcome.totals)
+        if operation.name == "look":
+            return []
+        if operation.name == "behave":
+            return self._behavior(operation)
+        call = self.call(operation)
+        if operation.name in ("create", "reopen", "close"):
+            return [*map(Step, call.splitlines())]
+        is_past = operation.name == "add_once" and operation.arguments[2] <= 0
+        if operation.name == "add_invalid" or is_past:
+            return [Step(_suppressing(call))]
+        result = outcome.calls[0].value
         if operation.name == "restart" and isinstance(result, self._parts.code.function):
             return [Step(f"scheduler = {call}")]
-        if operation.name == "run_due" and not self._uses_callbacks:
+        if operation.name != "run_due":
+            # The result of such a call, for example a new job, would only distract.
+            return [Step(call if result is None else f"_ = {call}")]
+        if outcome.ticks > 1:
+            return [Step(_repeated(call, outcome.ticks)), *self._settling()]
+        if not self._shape.has_callbacks:
             return [Step(call, repr([*outcome.runs]))]
-        # The result of any other call, such as a new job, would only distract.
-        step = Step(call if result is None or operation.name == "create" else f"_ = {call}")
-        if operation.name == "run_due" and self._parts.is_asynchronous:
-            return [step, Step("await asyncio.sleep(0)")]  # a callback may have a task of its own
-        return [step]
+        return [Step(call if result is None else f"_ = {call}"), *self._settling()]
+
+    def _settling(self) -> list[Step]:
+        """Return the wait for a callback that has a task or a thread of its own."""
+        if self._parts.is_asynchronous:
+            return [Step("await asyncio.sleep(0)")]
+        is_parallel = self._parts.has_threads and not self._parts.has_timers
+        return [Step("time.sleep(0.1)")] if is_parallel else []
+
+    def _behavior(self, operation: Operation) -> list[Step]:
+        _, name, behavior = operation.arguments
+        self._callbacks[name] = behavior
+        effect = f"{self._callback(name)}.side_effect"
+        if behavior is Behavior.FAILS:
+            return [Step(f'{effect} = RuntimeError("the job fails")')]
+        removal = self._calls.method("remove", values_of(operation))
+        if not removal.startswith("await"):
+            return [Step(f"{effect} = lambda *_: {removal}")]
+        return [
+            Step(f"async def remove_{name}(*_):\n    {removal}"),
+            Step(f"{effect} = remove_{name}"),
+        ]
 
     def wrong_answer(self, story: Sequence[Operation], outcome: Outcome, facts: object) -> Ending:
-        """Return the last tick, with the number of runs that the model allows."""
+        """Return the last tick or the runs so far, with the number that the model allows."""
         assert isinstance(facts, Verdict)
         name, fewest, most, _ = facts
-        words = _RUNS.get(most, f"{most} runs")
-        if fewest < most:
-            words = "a run" if fewest else f"at most {words}"
-        expected, call = f"{words} of {name!r}", self.call(story[-1])
-        if not self._uses_callbacks:
-            count = _within(f"runs.count({literal(name)})", fewest, most)
-            check = count if most else f"{literal(name)} not in runs"
-            return Ending(
-                expected, Step(call, repr([*outcome.runs])), [f"runs = {call}", f"assert {check}"]
-            )
-        count, before = f"job_{name}.call_count", self.steps(story[-1], outcome)
-        if any(operation.name == "run_due" for operation in story[:-1]):
-            before.insert(0, Step(f"job_{name}.reset_mock()"))
-        last = Step(count, str([*outcome.runs].count(name)))
-        return Ending(expected, last, [f"assert {_within(count, fewest, most)}"], before)
+        expected = f"{_words(fewest, most)} of {name!r}"
+        count = f"{self._callback(name)}.call_count"
+        check = [f"assert {_within(count, fewest, most)}"]
+        if story[-1].name == "look":
+            return Ending(f"{expected} by then", Step(count, str(outcome.totals[name])), check)
+        if self._shape.has_callbacks:
+            before = [Step(f"{self._callback(name)}.reset_mock()")] if self._may_have_run else []
+            before += self.steps(story[-1], outcome)
+            return Ending(expected, Step(count, str([*outcome.runs].count(name))), check, before)
+        call, runs = self.call(story[-1]), repr([*outcome.runs])
+        within = _within(f"runs.count({literal(name)})", fewest, most)
+        assertion = f"assert {within if most else f'{literal(name)} not in runs'}"
+        if outcome.ticks == 1:
+            return Ending(expected, Step(call, runs), [f"runs = {call}", assertion])
+        ticks = [Step("runs = []"), Step(_repeated(f"runs += {call}", outcome.ticks))]
+        return Ending(expected, Step("runs", runs), [assertion], ticks)
+
+
+def _suppressing(statement: str) -> str:
+    return "\n".join(["with contextlib.suppress(Exception):", *indented([statement])])
+
+
+def _repeated(tick: str, count: int) -> str:
+    """Return the loop for a tick that an exception may end."""
+    return "\n".join([f"for _ in range({count}):", *indented([_suppressing(tick)])])
 
 
 def _returned(tick: Outcome) -> list[object]:
-    """Return the objects that a tick has returned for its runs, unless it has called back."""
-    items = tick.calls[-1].value if len(tick.calls) > 1 else []
-    return items if isinstance(items, list) and tick.runs and not tick.has_called else []
+    """Return the objects that a tick has returned for its runs."""
+    items = tick.calls[1].value if len(tick.calls) > 1 else []
+    return items if isinstance(items, list) and tick.runs else []
 
 
 def _name_in(run: object) -> str:
@@ -119,7 +204,16 @@ def _name_in(run: object) -> str:
     return "run.name" if isinstance(getattr(run, "name", None), str) else "run.id"
 
 
-def _within(count: str, fewest: int, most: int) -> str:
+def _words(fewest: int, most: int | None) -> str:
+    if most is None or 0 < fewest < most:
+        return "a run" if fewest == 1 else f"at least {fewest} runs"
+    words = _RUNS.get(most, f"{most} runs")
+    return words if fewest == most else f"at most {words}"
+
+
+def _within(count: str, fewest: int, most: int | None) -> str:
+    if most is None:
+        return f"{count} >= {fewest}"
     if fewest == most:
         return f"{count} == {most}"
     return f"{fewest} <= {count} <= {most}" if fewest else f"{count} <= {most}"

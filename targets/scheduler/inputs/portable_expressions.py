@@ -69,8 +69,12 @@ def schedule_of(expression: str, features: Features) -> DueTimes:
 @functools.cache
 def jobs(features: Features) -> st.SearchStrategy[tuple[str, str]]:
     """Return a strategy for an expression that matches at least once in four years, and a zone."""
-    zones = ZONES if features.zones else ZONES[:1]
-    return st.tuples(_expressions(features), st.sampled_from(zones))
+    return st.tuples(_expressions(features), zones(features))
+
+
+def zones(features: Features) -> st.SearchStrategy[str]:
+    """Return a strategy for the name of a zone."""
+    return st.sampled_from(ZONES if features.zones else ZONES[:1])
 
 
 @st.composite

@@ -6,7 +6,7 @@ import datetime
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.scheduler.checks.machine.disk import MemoryDisk
-from fuzzfarm.targets.scheduler.interface import Features, Parts
+from fuzzfarm.targets.scheduler.interface import Features, Parts, Run
 from fuzzfarm.targets.scheduler.reference.faults import planted
 from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 
@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
 class Reference:
     """A `JobScheduler` that is also `Pausing` and `Restarting`. It reads the clock itself."""
+
+    has_called = False
+    """Whether it reports runs through callbacks."""
 
     def __init__(self, timeline: Timeline) -> None:
         self._timeline, self._disk = timeline, MemoryDisk()
@@ -48,6 +51,17 @@ class Reference:
         """Start a new scheduler on the same disk."""
         del now
         self._scheduler = self._started()
+
+    def wait(self, seconds: float) -> None:
+        """Let time pass."""
+        self._timeline.wait(seconds)
+
+    def take_runs(self) -> list[Run]:
+        """Return no runs, because a tick returns them all."""
+        return []
+
+    def close(self) -> None:
+        """Do nothing, because the disk is in memory."""
 
     def _started(self) -> Scheduler:
         return Scheduler(self._disk, lambda: int(self._timeline.time()), lambda _: None, planted())

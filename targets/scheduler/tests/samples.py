@@ -55,6 +55,7 @@ class Cron:
 
 def from_monday(expression, after):
     """Take weekday 0 for Monday."""
+    _schedule(expression, UTC)  # it rejects an invalid expression
     *others, weekdays = expression.split()
     if weekdays == "*":
         return naive(expression, after)

@@ -52,6 +52,8 @@ class Clock(Protocol):
 class _Simulation(NamedTuple):
     clock: Clock
     entropy: random.Random
+    sleep: Callable[[float], bool] | None
+    """The function that lets virtual time pass, and returns whether it has done so."""
 
 
 _simulations: Final[list[_Simulation]] = []
@@ -87,6 +89,14 @@ def _broken_down(real: Callable[[float], object]) -> Callable[..., object]:
     return lambda now, seconds=None: real(now.clock.time() if seconds is None else seconds)
 
 
+def _sleeping(real: Callable[[float], object]) -> Callable[..., None]:
+    def sleep(now: _Simulation, seconds: float) -> None:
+        if now.sleep is None or not now.sleep(seconds):
+            real(seconds)
+
+    return sleep
+
+
 @functools.cache
 def _replacements() -> list[_Replacement]:
     """Replace the standard functions, and return the new ones."""
@@ -97,6 +107,7 @@ def _replacements() -> list[_Replacement]:
         "time_ns": lambda now: round(now.clock.time() * 1e6) * 1000,
         "gmtime": _broken_down(time.gmtime),
         "localtime": _broken_down(time.localtime),
+        "sleep": _sleeping(time.sleep),
     }
     for name in ("monotonic", "perf_counter"):
         clocks[name] = lambda now: now.clock.monotonic()
@@ -189,10 +200,15 @@ def _rebind(module_name: str, module: object, replacements: dict[int, _Replaceme
 
 
 @contextlib.contextmanager
-def simulated(clock: Clock, seed: int = 0) -> Iterator[None]:
-    """Within this context, code reads `clock`, lives in UTC, and gets seeded random numbers."""
+def simulated(
+    clock: Clock, seed: int = 0, sleep: Callable[[float], bool] | None = None
+) -> Iterator[None]:
+    """Within this context, code reads `clock`, lives in UTC, and gets seeded random numbers.
+
+    `time.sleep` takes real time, unless `sleep` returns True for it.
+    """
     _replacements()
-    state, simulation = random.getstate(), _Simulation(clock, random.Random(seed))
+    state, simulation = random.getstate(), _Simulation(clock, random.Random(seed), sleep)
     random.seed(seed)
     _simulations.append(simulation)
     try:

@@ -38,6 +38,8 @@ class ClockUse:
     """Whether it reads a clock such as `datetime.now`, which only a library can replace."""
     has_other_clock: bool = False
     """Whether it reads a function of `time` that it keeps elsewhere, such as in a default."""
+    waits: set[str] = dataclasses.field(default_factory=set)
+    """The standard functions besides `Condition.wait` that its threads need for their timers."""
 
 
 def clock_parameters(function: Any) -> dict[str, str]:
@@ -76,6 +78,16 @@ def places_of(code: Code) -> list[Place]:
     return found
 
 
+def names_of_sleep(code: Code) -> list[str]:
+    """Return `time.sleep`, and the dotted names that the code has bound to that function."""
+    found = ["time.sleep"]
+    for module_name, module in [*sys.modules.items()]:
+        if code.is_own(module_name):
+            members = surroundings.namespace_of(module).items()
+            found += (f"{module_name}.{name}" for name, value in members if value is time.sleep)
+    return found
+
+
 @contextlib.contextmanager
 def observing(code: Code) -> Iterator[tuple[ClockUse, type[Timeline]]]:
     """Yield a record of the clocks that are read, and the kind of timeline that fills it."""
@@ -89,6 +101,10 @@ def observing(code: Code) -> Iterator[tuple[ClockUse, type[Timeline]]]:
         def monotonic(self) -> float:
             _note_reading(use)
             return super().monotonic()
+
+        def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
+            use.waits |= self.thread_waits
+            super().__exit__(kind, *details)
 
     with contextlib.ExitStack() as cleanup:
         for place in places_of(code):

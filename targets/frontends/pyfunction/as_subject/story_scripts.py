@@ -21,7 +21,7 @@ _IMPORTS: Final = (
     *(f"import {name}" for name in ("asyncio", "contextlib", "math", "selectors", "time")),
     "from freezegun import freeze_time",
 )
-_VIRTUAL_TIME: Final = """\
+VIRTUAL_TIME: Final = """\
 class VirtualTime(selectors.DefaultSelector):
     now = 5000.0
 
@@ -47,6 +47,8 @@ class FakeClock:
     """The expressions for the seconds of the two kinds of clock."""
     date: str = ""
     """The time at which freezegun begins, as `frozen`, if the code reads dates."""
+    more: tuple[tuple[str, str], ...] = ()
+    """Further dotted names to patch, each with its replacement."""
 
     @property
     def places(self) -> list[Place]:
@@ -73,7 +75,7 @@ class FakeClock:
             found.append(
                 (f"{module}.{attribute}", f"staticmethod({reader})" if "." in attribute else reader)
             )
-        return found
+        return [*found, *self.more]
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -94,16 +96,19 @@ class Story:
     is_asynchronous: bool = False
     has_virtual_loop: bool = False
     """Whether `asyncio.sleep` returns at once, and advances `LOOP_TIME`."""
+    virtual_time: str = VIRTUAL_TIME
+    """The definition of the class `VirtualTime`, which is the selector of that loop."""
 
     def script(self) -> Script | None:
         """Return the script, unless it is too long."""
         test = self._test()
         if len("\n".join(test).splitlines()) > MOST_LINES:
             return None
-        modules = (f"import {place.module}" for place in self.clock.places)
+        modules = [f"import {place.module}" for place in self.clock.places]
+        modules += (f"import {name.partition('.')[0]}" for name, _ in self.clock.more)
         return Script(
             imports=(*self.imports, *_IMPORTS, *modules),
-            definitions=(*self.definitions, _VIRTUAL_TIME),
+            definitions=(*self.definitions, self.virtual_time),
             session=self._session(),
             test=test,
             is_recorded=True,

@@ -10,12 +10,13 @@ import pathlib
 import shutil
 import sys
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.world import surroundings
+from fuzzfarm.targets.toolkit.world.thread_timers import ThreadTimers
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.world.hosts import World
@@ -29,24 +30,51 @@ class Timeline:
     """A virtual clock that the standard functions read while this context is entered.
 
     With `is_asynchronous`, calls run on a simulated event loop, whose timers follow the clock.
+    With `has_threads`, so do the timed waits of the threads that those calls start.
     """
 
     def __init__(
-        self, *, begin_s: float = BEGIN_S, seed: int = 0, is_asynchronous: bool = False
+        self,
+        *,
+        begin_s: float = BEGIN_S,
+        seed: int = 0,
+        is_asynchronous: bool = False,
+        has_threads: bool = False,
     ) -> None:
         self._begin_s, self._seed, self._is_asynchronous = begin_s, seed, is_asynchronous
         self._waited_s = 0.0
         self._world: World | None = None
         self._cleanup = contextlib.ExitStack()
         self._closings: list[Callable[[], object]] = []
+        self._threads = ThreadTimers(_ThreadClock(self)) if has_threads else None
+        self._loop_timers = 0
 
     def __enter__(self) -> Self:
-        self._cleanup.enter_context(surroundings.simulated(self, self._seed))
+        self._cleanup.enter_context(surroundings.simulated(self, self._seed, self._sleep))
         if self._is_asynchronous:
             from fuzzfarm.targets.toolkit.world.hosts import World  # asyncio is slow to import
 
             self._world = self._cleanup.enter_context(World(self._seed))
+            self._count_timers(self._world.loop)
+        if self._threads is not None:
+            self._cleanup.enter_context(self._threads)
         return self
+
+    def _count_timers(self, loop: Any) -> None:
+        usual = loop.call_at
+
+        def call_at(*arguments: object, **keywords: object) -> object:
+            self._loop_timers += 1
+            return usual(*arguments, **keywords)
+
+        loop.call_at = call_at
+        self._cleanup.callback(delattr, loop, "call_at")
+
+    def _sleep(self, seconds: float) -> bool:
+        if self._threads is None or not self._threads.is_virtual:
+            return False
+        self._threads.sleep(seconds)
+        return True
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         earlier = kind or sys.exception()  # a machine's teardown leaves this context by itself
@@ -75,6 +103,21 @@ class Timeline:
         """The virtual seconds since the beginning."""
         return self._waited_s if self._world is None else self._world.loop.time()
 
+    @property
+    def timer_count(self) -> int:
+        """The number of timers so far, which measures the work that waiting has caused."""
+        return self._loop_timers + (0 if self._threads is None else self._threads.wakeups)
+
+    @property
+    def has_started_threads(self) -> bool:
+        """Whether a call has started a thread. Only a timeline with `has_threads` notices that."""
+        return self._threads is not None and self._threads.started > 0
+
+    @property
+    def thread_waits(self) -> set[str]:
+        """The functions besides `Condition.wait` that threads have used in virtual time."""
+        return set() if self._threads is None else self._threads.used
+
     def time(self) -> float:
         """Return the seconds since 1970."""
         return self._begin_s + self.elapsed_s
@@ -84,14 +127,34 @@ class Timeline:
         return UPTIME_S + self.elapsed_s
 
     def wait(self, seconds: float) -> None:
-        """Advance the clock. The tasks and timers of asynchronous code run meanwhile."""
-        if self._world is None:
-            self._waited_s += seconds
-        else:
-            self._world.run(seconds)
+        """Advance the clock. Tasks and timers run meanwhile, and their first error is raised."""
+        with self._calling():
+            if self._world is not None:
+                self._world.run(seconds)
+            elif self._threads is not None:
+                self._threads.run_until(self.elapsed_s + seconds)
+            else:
+                self._waited_s += seconds
+        if self._threads is not None:
+            self._threads.raise_error()
+
+    @contextlib.contextmanager
+    def _calling(self) -> Iterator[None]:
+        if self._threads is None:
+            yield
+            return
+        with self._threads.calling():
+            yield
+        self._threads.settle()
 
     def run(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Call a function, inside the event loop if there is one, and return its awaited result."""
+        if self._threads is None:
+            return self._run(function, arguments)
+        with self._calling():
+            return self._run(function, arguments)
+
+    def _run(self, function: Callable[..., Any], arguments: tuple[object, ...]) -> Any:
         if self._world is None:
             return function(*arguments)
 
@@ -100,6 +163,31 @@ class Timeline:
             return await result if inspect.isawaitable(result) else result
 
         return self._world.loop.run_until_complete(awaited())
+
+
+class _ThreadClock:
+    """The view that the timers of threads have of a timeline."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self._timeline = timeline
+
+    def monotonic(self) -> float:
+        return self._timeline.elapsed_s
+
+    def jump_to(self, monotonic_s: float) -> None:
+        timeline = self._timeline
+        later_s = max(monotonic_s, timeline.elapsed_s)
+        if timeline._world is None:
+            timeline._waited_s = later_s
+        else:  # a call that waits for a thread blocks the event loop, whose timers are then late
+            loop: Any = timeline._world.loop
+            loop._now_s = later_s
+
+    def announce(self, deadline_s: float) -> None:
+        world, threads = self._timeline._world, self._timeline._threads
+        if world is not None and threads is not None:
+            loop = world.loop
+            loop.call_soon_threadsafe(loop.call_at, deadline_s, threads.run_until, deadline_s)
 
 
 @functools.cache

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import calendar
 import datetime
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     RANGES,
     dialect_of,
@@ -32,8 +32,8 @@ class Verdict(NamedTuple):
 
     job: str = ""
     fewest: int = 0
-    most: int = 0
-    """The number of that job's runs that the last tick may have."""
+    most: int | None = 0
+    """The number of that job's runs that the last tick, or else the whole story, may have."""
     culprit: str = ""
     """The field or the kind of term that is misread, if one is wrong by itself."""
 
@@ -116,14 +116,18 @@ def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
 def _is_due(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
     """Return whether a new instance of the subject takes this minute for a match."""
     at_s = moment.timestamp()
-    with Timeline(begin_s=at_s - 30, is_asynchronous=parts.is_asynchronous) as timeline:
+    with timeline_of(parts, at_s - 30) as timeline:
         if parts.next_time is not None:
             return parts.next_time(timeline)(expression, moment_of(at_s - 30)) == moment
         assert parts.scheduler is not None
-        scheduler = parts.scheduler(timeline)
+        scheduler: Any = parts.scheduler(timeline)
         scheduler.add("a", expression, moment_of(timeline.time()), "UTC")
+        if parts.has_timers:
+            scheduler.wait(30)
+            scheduler.wait(59)
+            return any(run.at_s > at_s - 1 for run in scheduler.take_runs())
         runs = []
         for seconds in (0, 30, 1):  # the first tick takes any run for the minute before
             timeline.wait(seconds)
-            runs.append(list(scheduler.run_due(moment_of(timeline.time()))))
+            runs.append(scheduler.run_due(moment_of(timeline.time())) or scheduler.take_runs())
         return any(runs[1:])

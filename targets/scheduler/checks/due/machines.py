@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from hypothesis.stateful import RuleBasedStateMachine
 
-from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
-from fuzzfarm.targets.scheduler.checks.due.runs import Pauses, Restarts, Runs
+from fuzzfarm.targets.scheduler.checks.due.former_runs import FormerRuns, Pauses, Restarts
+from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes, ValidNextTimes
+from fuzzfarm.targets.scheduler.checks.due.runs import Runs
 from fuzzfarm.targets.scheduler.interface import Cron, Parts
 
 
@@ -14,7 +15,11 @@ def machine(subject: Cron | Parts) -> type[RuleBasedStateMachine]:
     parts = subject if isinstance(subject, Parts) else subject.parts
     assert parts is not None, "the check applies only to subjects with these parts"
     if parts.scheduler is None:
-        return type("NextTimes", (NextTimes,), {"parts": parts})
+        former = type("NextTimes", (ValidNextTimes,), {"parts": parts})
+        return type("NextTimes", (NextTimes,), {"parts": parts, "former": former})
+    if "add" not in parts.names:  # the former machine had only cron jobs
+        return type("Runs", (Runs,), {"parts": parts})
     optional = {"pause": Pauses, "restart": Restarts}
     bases = [rules for method, rules in optional.items() if method in parts.names]
-    return type("Runs", (*bases, Runs), {"parts": parts})
+    former = type("Runs", (*bases, FormerRuns), {"parts": parts})
+    return type("Runs", (Runs,), {"parts": parts, "former": former})

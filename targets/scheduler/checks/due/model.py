@@ -1,12 +1,12 @@
-"""The model of one job: the fewest and the most runs that a correct scheduler makes at a tick."""
+"""The model of one job: the runs that a correct scheduler makes at a tick, or by its timers."""
 
 from __future__ import annotations
 
-import dataclasses
+import abc
 import datetime
 import itertools
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import ClassVar, Final, NamedTuple
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, schedule_of
@@ -14,6 +14,8 @@ from fuzzfarm.targets.scheduler.interface import Features
 
 MOST_MISSED: Final = 100
 """The most due times of one job that a step passes, because a scheduler may run all of them."""
+EARLY_S: Final = 0.01
+"""The seconds by which a timer may fire early, because clocks are rounded."""
 _LONGEST_CHANGE: Final = datetime.timedelta(hours=1)
 """The longest clock change in the zones that are drawn."""
 _HORIZON: Final = datetime.timedelta(days=9 * 366)
@@ -45,75 +47,266 @@ def slots(expression: str, zone: str, features: Features, after_s: float) -> Ite
                 yield waiting.pop(0)
 
 
-@dataclasses.dataclass(slots=True)
-class ModelJob:
-    """A job, with the due times that no tick has settled yet."""
+class Job(abc.ABC):
+    """A job of any kind. Ticks use `bounds` and `settle`, and timers `take_run` and `overdue`."""
 
-    expression: str
-    zone: str
-    features: Features
-    until_s: float
-    """The time up to which due times have been collected."""
-    is_paused: bool = False
-    pending: list[Slot] = dataclasses.field(default_factory=list)
-    spare: int = 0
-    """The number of further runs that are allowed, such as missed ones that come one per tick."""
-    owed: int = 0
-    """The number of missed runs that `missed = "all"` still demands."""
-    has_missed: bool = False
-    """Whether an earlier tick has found several due times, which a scheduler may still make up."""
+    kind: ClassVar[str] = "a job"
+    """The words for the job in the key of a violation."""
 
-    def __post_init__(self) -> None:
-        """Allow a run for the minute in which the job is added."""
-        first = next(slots(self.expression, self.zone, self.features, self.until_s - 60))
-        if first.at_s == self.until_s:
-            self.pending.append(Slot(first.at_s, is_required=False))
-        self.spare = int(first.at_s < self.until_s)
+    def __init__(self, features: Features, now_s: float) -> None:
+        self.features = features
+        self.until_s = now_s
+        """The time that the model has reached."""
+        self.excused_s = now_s
+        """The last time at which the scheduler may have begun to make up for earlier runs."""
+        self.is_paused = False
+        self.is_judged = True
+        self.is_present = True
+        """Whether the scheduler surely has the job."""
+
+    @property
+    def has_future(self) -> bool:
+        """Whether the job has further due times."""
+        return True
+
+    def fail(self) -> None:
+        """Record a run that has raised. The scheduler may repeat it, go on, or drop the job."""
+        self.is_judged = self.is_present = False
+
+    def has_lapsed(self, due_s: float, now_s: float) -> bool:
+        """Return whether it is too late for a timer. Only whole seconds of delay count."""
+        return now_s - max(due_s, self.excused_s) >= self.features.grace + 1 - EARLY_S
+
+    @property
+    @abc.abstractmethod
+    def is_late(self) -> bool:
+        """Whether a tick at the current time depends on the policy for missed runs."""
+
+    @abc.abstractmethod
+    def next_due(self, now_s: float) -> float | None:
+        """Return the first due time after a time, if there is one."""
+
+    @abc.abstractmethod
+    def missed_due(self) -> float | None:
+        """Return the due time for which a tick must run the job now, if it is known."""
+
+    @abc.abstractmethod
+    def reachable(self, wanted_s: float) -> float:
+        """Return the latest time up to `wanted_s` that passes at most `MOST_MISSED` due times."""
+
+    @abc.abstractmethod
+    def advance(self, now_s: float) -> None:
+        """Move to a later time."""
+
+    @abc.abstractmethod
+    def excuse(self) -> None:
+        """Allow the scheduler to drop the runs that are pending."""
+
+    @abc.abstractmethod
+    def restart(self) -> None:
+        """Record a call of `restart`."""
+
+    @abc.abstractmethod
+    def reopen(self, *, is_closed: bool) -> None:
+        """Record that a new scheduler has loaded the job."""
+
+    @abc.abstractmethod
+    def bounds(self) -> tuple[int, int]:
+        """Return the fewest and the most runs that are correct for a tick at the current time."""
+
+    @abc.abstractmethod
+    def settle(self, runs: int) -> None:
+        """Record a tick at which the job ran this often."""
+
+    @abc.abstractmethod
+    def take_run(self, at_s: float) -> bool:
+        """Record a run by a timer. Return False if no run is due."""
+
+    @abc.abstractmethod
+    def overdue(self, now_s: float) -> float | None:
+        """Return the due time for which a timer should have run the job by now, if there is one."""
+
+
+class _SlotJob(Job):
+    """A job whose due times are fixed, with those that no run or tick has settled yet."""
+
+    def __init__(self, features: Features, now_s: float) -> None:
+        super().__init__(features, now_s)
+        self.missed = features.missed
+        self.pending: list[Slot] = []
+        self.spare = 0
+        """The number of further runs that are allowed, such as missed ones, one per tick."""
+        self.owed = 0
+        """The number of missed runs that `missed = "all"` still demands."""
+        self.has_missed = False
+        """Whether an earlier tick has found several due times, which may still be made up."""
+        self._collected_s = now_s
+        self._unsaved = 0
+        """The number of due times that a scheduler which was not closed may run again."""
+
+    @abc.abstractmethod
+    def slots_after(self, after_s: float) -> Iterator[Slot]:
+        """Yield the slots after a time in order."""
 
     @property
     def is_late(self) -> bool:
-        """Whether a tick at the current time depends on the policy for missed runs."""
         return self.has_missed or any(self.until_s - slot.at_s > 1 for slot in self.pending)
 
-    def upcoming(self) -> Iterator[Slot]:
-        """Yield the slots that are still to come."""
-        return slots(self.expression, self.zone, self.features, self.until_s)
+    def next_due(self, now_s: float) -> float | None:
+        return next((slot.at_s for slot in self.slots_after(now_s)), None)
+
+    def missed_due(self) -> float | None:
+        return next((slot.at_s for slot in self.pending if slot.is_required), None)
 
     def reachable(self, wanted_s: float) -> float:
-        """Return the latest time up to `wanted_s` that passes at most `MOST_MISSED` slots."""
-        passed = itertools.takewhile(lambda slot: slot.at_s <= wanted_s, self.upcoming())
+        passed = itertools.takewhile(lambda it: it.at_s <= wanted_s, self.slots_after(self.until_s))
         return next(itertools.islice(passed, MOST_MISSED - 1, None), Slot(wanted_s)).at_s
 
     def advance(self, now_s: float) -> None:
-        """Collect the slots up to this time."""
-        self.pending += itertools.takewhile(lambda slot: slot.at_s <= now_s, self.upcoming())
-        self.until_s = now_s
+        self.until_s = max(self.until_s, now_s)
+        self._collect(now_s)
+
+    def _collect(self, until_s: float) -> None:
+        if until_s <= self._collected_s:
+            return
+        coming = self.slots_after(self._collected_s)
+        passed = [*itertools.takewhile(lambda slot: slot.at_s <= until_s, coming)]
+        self._collected_s = until_s
+        self._unsaved += len(passed)
+        if self.is_judged:
+            self.pending += passed
 
     def excuse(self) -> None:
-        """Allow the scheduler to drop the runs that are pending."""
         self.pending = [Slot(slot.at_s, is_required=False) for slot in self.pending]
-        self.owed = 0
+        self.owed, self.excused_s = 0, self.until_s
+
+    def restart(self) -> None:
+        if self.missed not in ("once", "all"):
+            self.excuse()
+
+    def reopen(self, *, is_closed: bool) -> None:
+        if is_closed:
+            self._unsaved = 0
+        self.spare += self._unsaved
+        self.excused_s = self.until_s
 
     def bounds(self) -> tuple[int, int]:
-        """Return the fewest and the most runs that are correct for a tick at the current time."""
-        missed, grace_s = self.features.missed, self.features.grace
+        grace_s = self.features.grace
         delays_s = [self.until_s - slot.at_s for slot in self.pending]
         must_run = self.owed > 0 or any(slot.is_required for slot in self.pending)
         most = self.spare + len(self.pending)
-        if missed == "once":
+        if self.missed == "once":
             most = min(most, 1)
-        elif missed == "skip":  # a scheduler that polls runs a job at any second of its minute
+        elif self.missed == "skip":  # a scheduler that polls runs a job at any second of its minute
             most = self.spare + sum(delay_s < 60 or delay_s <= grace_s for delay_s in delays_s)
-        if missed in ("", "skip"):
+        if self.missed in ("", "skip"):
             must_run = must_run and delays_s[0] <= grace_s
         return int(must_run), most
 
     def settle(self, runs: int) -> None:
-        """Record a tick at which the job ran this often."""
-        if self.features.missed == "all":
+        if self.missed == "all":
             self.owed = max(self.owed + sum(slot.is_required for slot in self.pending) - runs, 0)
         # A scheduler that catches up does so at every tick, until it is done.
-        may_catch_up = runs > 0 and self.features.missed in ("", "all")
+        may_catch_up = runs > 0 and self.missed in ("", "all")
         self.spare = self.spare + len(self.pending) - runs if may_catch_up else 0
         self.has_missed |= len(self.pending) > 1
         self.pending = []
+
+    def take_run(self, at_s: float) -> bool:
+        self._collect(at_s + EARLY_S)
+        self.pending = [slot for slot in self.pending if not self.has_lapsed(slot.at_s, at_s)]
+        if self.has_lapsed(self.excused_s, at_s):
+            self.spare = 0
+        if not self.pending and not self.spare:
+            return False
+        if self.missed_due() is None:
+            self.excused_s = at_s  # it may still be catching up
+        # One run is enough for all due times so far, but each of them allows one.
+        self.pending = [Slot(slot.at_s, is_required=False) for slot in self.pending]
+        if self.pending:
+            del self.pending[0]
+        else:
+            self.spare -= 1
+        return True
+
+    def overdue(self, now_s: float) -> float | None:
+        due_s = self.missed_due()
+        return due_s if due_s is not None and self.has_lapsed(due_s, now_s) else None
+
+
+class CronJob(_SlotJob):
+    """A job with a valid expression. It may run for the minute in which it is added."""
+
+    def __init__(self, expression: str, zone: str, features: Features, now_s: float) -> None:
+        super().__init__(features, now_s)
+        self.expression, self.zone = expression, zone
+        first = next(self.slots_after(now_s - 60))
+        if first.at_s == now_s:
+            self.pending.append(Slot(first.at_s, is_required=False))
+        self.spare = int(first.at_s < now_s)
+        self._unsaved = int(first.at_s <= now_s)
+
+    def slots_after(self, after_s: float) -> Iterator[Slot]:
+        """Yield the slots after a time in order."""
+        return slots(self.expression, self.zone, self.features, after_s)
+
+    def reopen(self, *, is_closed: bool) -> None:
+        """Allow a scheduler that saves only its jobs to begin as if they had just been added."""
+        super().reopen(is_closed=is_closed)
+        self.excuse()
+        self.spare += next(self.slots_after(self.until_s - 60)).at_s <= self.until_s
+
+
+class OneOffJob(_SlotJob):
+    """A job with one due time. It need not run if that has passed when it is added."""
+
+    kind: ClassVar[str] = "a one-off job"
+
+    def __init__(self, due_s: float, features: Features, now_s: float) -> None:
+        super().__init__(features, now_s)
+        self._due_s = due_s
+        if self.missed == "skip":  # a late run is the only one that this job can have
+            self.missed = ""
+        if due_s <= now_s:
+            self.pending.append(Slot(due_s, is_required=False))
+            self._unsaved, self.is_present = 1, False
+
+    @property
+    def has_future(self) -> bool:
+        """Whether the due time is still to come."""
+        return self.until_s < self._due_s
+
+    def slots_after(self, after_s: float) -> Iterator[Slot]:
+        """Yield the due time if it is after a time."""
+        if self._due_s > after_s:
+            yield Slot(self._due_s)
+
+    def advance(self, now_s: float) -> None:
+        """Move to a later time. From its due time on, the scheduler may have dropped the job."""
+        super().advance(now_s)
+        if self._due_s <= now_s + EARLY_S and not self.is_paused:
+            self.is_present = False
+
+
+class InvalidJob(_SlotJob):
+    """A job with an expression that is impossible, or that only some dialects give a meaning."""
+
+    kind: ClassVar[str] = "a job with an impossible expression"
+
+    def __init__(self, features: Features, now_s: float, *, is_impossible: bool) -> None:
+        super().__init__(features, now_s)
+        self.is_judged, self.is_present = is_impossible, False
+
+    @property
+    def has_future(self) -> bool:
+        """False, because no due time is known."""
+        return False
+
+    def slots_after(self, after_s: float) -> Iterator[Slot]:
+        """Yield nothing."""
+        del after_s
+        yield from ()
+
+    def reachable(self, wanted_s: float) -> float:
+        """Return a time that is near if the job may run as often as each second."""
+        return wanted_s if self.is_judged else min(wanted_s, self.until_s + MOST_MISSED)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import datetime
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
@@ -15,16 +15,23 @@ from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import slots
 from fuzzfarm.targets.scheduler.checks.next_and_prev import follow
-from fuzzfarm.targets.scheduler.inputs import portable_expressions
+from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.interface import Parts, Question
-from fuzzfarm.targets.toolkit import stories
+from fuzzfarm.targets.toolkit import revisions, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.rules import depends_on
+
+_FAR: Final = datetime.timedelta(days=3650)
+"""A time that is further away, or in the past, may be the code's way to return "never"."""
 
 
-class NextTimes(RuleBasedStateMachine):
-    """A machine that asks for the next time, and asks again from around each answer."""
+class ValidNextTimes(RuleBasedStateMachine):
+    """A machine that asks for the next time, and asks again from around each answer.
+
+    These are all rules of version 0.2, which replay the test cases that it has stored.
+    """
 
     parts: ClassVar[Parts]
 
@@ -105,3 +112,46 @@ class NextTimes(RuleBasedStateMachine):
         except Exception:  # this is a different bug, which other inputs will report
             return False
         return answer is not None and self.is_right(plain, answer)
+
+
+class NextTimes(ValidNextTimes):
+    """A machine that also asks about invalid and impossible expressions."""
+
+    uses_invalid = False
+
+    @initialize(data=st.data())
+    def start(self, data: st.DataObject) -> None:
+        """Choose whether this test case has such expressions."""
+        revisions.mark(data)
+        self.uses_invalid = bool(data.draw(st.integers(0, int(self.parts.rejections is not None))))
+
+    @precondition(lambda self: self.uses_invalid)
+    @rule(expression=invalid_expressions.expressions(), data=st.data())
+    def ask_invalid(self, expression: str, data: st.DataObject) -> None:
+        """Ask about an expression that the code may reject."""
+        start = data.draw(portable_expressions.starts(self.parts.features))
+        self.check_invalid(portable_expressions.seconds_of(start), expression)
+
+    def check_invalid(self, after_s: float, expression: str) -> None:
+        """Raise the error of an accident, or a violation if an impossible expression is due."""
+        self.expression, self.zone, self.answer_s = expression, "UTC", 0.0
+        if self.parts.features.validates:
+            depends_on("validates")
+        rules.IMPOSSIBLE.count()
+        self.log.add("next_invalid", after_s, expression, self.zone)
+        stories.add(text_of(after_s), f"{self.parts.names['next_time']}({expression!r})")
+        after = moment_of(after_s)
+        rejections = (RejectionError, Violation, *(self.parts.rejections or ()))
+        try:
+            answer = self.answer(after)
+        except rejections:
+            return  # the violation is for a result that is no time, such as False
+        is_near = answer is not None and after < answer < after + _FAR
+        if answer is not None and is_near and invalid_expressions.is_impossible(expression):
+            violation = Violation(
+                "due: an impossible expression has a next time",
+                repr(expression),
+                expected="a rejection, or None",
+                actual=text_of(answer.timestamp()),
+            )
+            raise rules.IMPOSSIBLE.broken(violation)

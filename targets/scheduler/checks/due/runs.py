@@ -1,66 +1,78 @@
-"""The state machine for a scheduler. It observes only the runs, so it cannot repair the subject."""
+"""The state machine for a scheduler, which chooses the steps and their times."""
 
 from __future__ import annotations
 
-import collections
-import contextlib
-from collections.abc import Callable
-from typing import Any, ClassVar, Final
+from typing import Final
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import initialize, precondition, rule
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.scheduler.checks import rules
-from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, blamed, rejected
-from fuzzfarm.targets.scheduler.checks.due.model import ModelJob
-from fuzzfarm.targets.scheduler.inputs import portable_expressions
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
-from fuzzfarm.targets.scheduler.interface import Parts
-from fuzzfarm.targets.toolkit import stories
-from fuzzfarm.targets.toolkit.oracles import Violation, shown
-from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.scheduler.checks.due.model import OneOffJob
+from fuzzfarm.targets.scheduler.checks.due.steps import NAMES, Steps, When, among
+from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
+from fuzzfarm.targets.scheduler.interface import ADDING, Behavior
+from fuzzfarm.targets.toolkit import revisions
 
-When = tuple[str, float]
-"""The time of a step: the seconds after `now`, or after the next due time of the named job."""
-
-NAMES: Final = ("a", "b", "c")
+MOST_PRESENT: Final = 3
 _NAME: Final = st.sampled_from(NAMES)
 _WHEN: Final = st.tuples(st.sampled_from(("now", *NAMES)), portable_expressions.DELAYS)
 _MOSTLY_NOW: Final = st.just(("now", 0)) | _WHEN
+_DAY_S: Final = 86_400
+_LENGTHS_S: Final = st.one_of(
+    st.sampled_from((60, 1, 90, 300, 3600, _DAY_S, _DAY_S + 60, 7 * _DAY_S)),
+    st.integers(1, 600),
+    st.integers(1, 3 * _DAY_S),
+)
+"""The strategy for an interval, or for the time until a one-off job is due."""
 
 
-class Runs(RuleBasedStateMachine):
-    """A machine that changes jobs and ticks. Time may pass before each step."""
+class Runs(Steps):
+    """A machine that changes jobs and ticks. Time may pass before each step.
 
-    parts: ClassVar[Parts]
+    Each test case begins by choosing the abilities that it uses. It has every rule and draws every
+    such choice for any subject, so that it keeps its meaning if the subject gains an ability.
+    """
 
     def __init__(self) -> None:
         super().__init__()
-        self.log = Log()
-        self.jobs: dict[str, ModelJob] = {}
-        self.removed: dict[str, ModelJob] = {}
-        self.cleanup = contextlib.ExitStack()
-        self.timeline = Timeline()
-        self.scheduler: Any = None
-
-    def teardown(self) -> None:
-        """Give the real clock back."""
-        self.cleanup.close()
+        self.uses: list[str] = []
 
     @initialize(data=st.data())
     def start(self, data: st.DataObject) -> None:
         """Create a scheduler, and add the first jobs."""
-        begin_s = portable_expressions.seconds_of(
-            data.draw(portable_expressions.starts(self.parts.features))
-        )
-        self.create(begin_s)
-        first = data.draw(
-            st.lists(portable_expressions.jobs(self.parts.features), max_size=len(NAMES))
-        )
-        for name, job in zip(NAMES, first, strict=False):
-            self.add_job(name, *job)
+        revisions.mark(data)
+        parts = self.parts
+        kinds = [operation for operation in ADDING if operation in parts.names]
+        for operation in ADDING:
+            self._choose(data, operation, operation in kinds, least=int(kinds == [operation]))
+        self.uses = self.uses or kinds[:1]
+        for operation in ("pause", "restart"):
+            self._choose(data, operation, operation in parts.names)
+        self._choose(data, "reopen", parts.features.persistent)
+        # These end the verdicts on a job, or take long in a search that tries each minute.
+        self._choose(data, "invalid", parts.rejections is not None, most=1)
+        for behavior in Behavior:
+            self._choose(data, behavior, behavior in parts.behaviors, most=1)
+        begin = data.draw(portable_expressions.starts(parts.features))
+        self.create(portable_expressions.seconds_of(begin))
+        for name in NAMES[: data.draw(st.integers(0, MOST_PRESENT))]:
+            self._add(name, data)
+
+    def _choose(
+        self, data: st.DataObject, ability: str, is_able: bool, least: int = 0, most: int = 3
+    ) -> None:
+        if data.draw(st.integers(least, most if is_able else 0)):
+            self.uses.append(ability)
+
+    @property
+    def free(self) -> list[str]:
+        """The names that no job has."""
+        return [name for name in NAMES if name not in self.jobs]
+
+    @property
+    def behaviors(self) -> list[Behavior]:
+        """The things that a callback may do in this test case."""
+        return [behavior for behavior in Behavior if behavior in self.uses]
 
     @rule(when=_WHEN)
     def tick(self, when: When) -> None:
@@ -74,160 +86,66 @@ class Runs(RuleBasedStateMachine):
         self.wait((name, 0))
         self.run_due()
 
-    @precondition(lambda self: len(self.jobs) < len(NAMES))
+    @precondition(lambda self: self.free and len(self.present) < MOST_PRESENT)
     @rule(when=_MOSTLY_NOW, name=_NAME, data=st.data())
     def add(self, when: When, name: str, data: st.DataObject) -> None:
         """Add a job, perhaps with the name of one that was removed."""
         self.wait(when)
-        name = _among(name, [it for it in NAMES if it not in self.jobs])
-        self.add_job(name, *data.draw(portable_expressions.jobs(self.parts.features)))
+        reused = [free for free in self.free if free in self.judge.removed]
+        self._add(among(name, reused + self.free[:1]), data)
 
-    @precondition(lambda self: self.jobs)
+    def _add(self, name: str, data: st.DataObject) -> None:
+        features = self.parts.features
+        kind = data.draw(st.sampled_from([kind for kind in ADDING if kind in self.uses]))
+        if kind == "add":
+            self.add_job(name, *data.draw(portable_expressions.jobs(features)))
+        elif kind == "add_interval":
+            self.add_interval(name, data.draw(_LENGTHS_S))
+        else:
+            delay_s = data.draw(_LENGTHS_S | st.sampled_from((0, -1, -3600)))
+            self.add_once(name, delay_s, data.draw(portable_expressions.zones(features)))
+
+    @precondition(lambda self: "invalid" in self.uses and self.free)
+    @rule(expression=invalid_expressions.expressions())
+    def add_with_invalid_expression(self, expression: str) -> None:
+        """Add a job whose expression is invalid or impossible."""
+        self.add_invalid(self.free[0], expression)
+
+    @precondition(lambda self: self.present)
     @rule(when=_MOSTLY_NOW, name=_NAME)
     def remove(self, when: When, name: str) -> None:
         """Remove a job."""
         self.wait(when)
-        self.remove_job(_among(name, list(self.jobs)))
+        if self.present:
+            self.remove_job(among(name, self.present))
 
-    def create(self, begin_s: float) -> None:
-        """Create the scheduler at this time."""
-        assert self.parts.scheduler is not None
-        timeline = Timeline(begin_s=begin_s, is_asynchronous=self.parts.is_asynchronous)
-        self.timeline = self.cleanup.enter_context(timeline)
-        self.log.add("create", begin_s)
-        self.scheduler = self.parts.scheduler(timeline)
-
-    def wait(self, when: When) -> None:
-        """Advance the clock."""
-        anchor, delay_s = when
-        self.log.add("wait", anchor, delay_s)
-        now_s = base_s = self.timeline.time()
-        known = {**self.removed, **self.jobs}
-        if anchor != "now" and known:
-            job = known[_among(anchor, list(known))]
-            job.until_s = now_s  # a removed job has not followed the clock
-            base_s = next(job.upcoming()).at_s
-        wanted_s = max(base_s + delay_s, now_s)
-        if not now_s < wanted_s < portable_expressions.END_S:
-            return
-        for job in self.jobs.values():
-            wanted_s = job.reachable(wanted_s)
-        self.timeline.wait(wanted_s - now_s)
-        for job in self.jobs.values():
-            job.advance(wanted_s)
-
-    def add_job(self, name: str, expression: str, zone: str) -> None:
-        """Add a job to both the subject and the model."""
-        features, now_s = self.parts.features, self.timeline.time()
-        portable_expressions.note_features(expression, zone)
-        now = moment_of(now_s)
-        self.call(
-            "add", lambda: self.scheduler.add(name, expression, now, zone), name, expression, zone
-        )
-        self.jobs[name] = ModelJob(expression, zone, features, now_s)
-
-    def remove_job(self, name: str) -> None:
-        """Remove a job from both the subject and the model."""
-        self.call("remove", lambda: self.scheduler.remove(name), name)
-        self.removed[name] = self.jobs.pop(name)
-
-    def toggle_job(self, name: str) -> None:
-        """Pause or resume a job. Runs that fall into a pause may be dropped or made up."""
-        job, now = self.jobs[name], moment_of(self.timeline.time())
-        if job.is_paused:
-            self.call("resume", lambda: self.scheduler.resume(name, now), name)
-        else:
-            self.call("pause", lambda: self.scheduler.pause(name), name)
-        job.is_paused = not job.is_paused
-        job.excuse()
-
-    def restart_now(self) -> None:
-        """Restart the scheduler. Pending runs must survive if it declares that it makes them up."""
-        now = moment_of(self.timeline.time())
-        self.call("restart", lambda: self.scheduler.restart(now))
-        if self.parts.features.missed not in ("once", "all"):
-            for job in self.jobs.values():
-                job.excuse()
-
-    def call(self, method: str, action: Callable[[], Any], *arguments: str) -> Any:
-        """Make a valid call, and add it to the story."""
-        self.log.add(method, self.timeline.time(), *arguments)
-        words = ", ".join(repr(argument) for argument in arguments if argument != "UTC")
-        when, line = text_of(self.timeline.time()), f"{self.parts.names[method]}({words})"
-        try:
-            result = action()
-            if method == "run_due":
-                line += f" runs {shown(result) if result else 'nothing'}"
-        except RejectionError as rejection:
-            raise rejected(f"{method} rejects a valid call", line, rejection) from rejection
-        finally:
-            stories.add(when, line)
-        return result
-
-    def run_due(self) -> None:
-        """Tick, and compare the number of each job's runs with the model."""
-        now = moment_of(self.timeline.time())
-        runs = collections.Counter(self.call("run_due", lambda: list(self.scheduler.run_due(now))))
-        for name in runs:
-            with rules.INACTIVE:
-                if name not in self.jobs:
-                    kind = "a removed" if name in self.removed else "an unknown"
-                    raise Violation(f"due: {kind} job runs", repr(name), facts=Verdict(name))
-                if self.jobs[name].is_paused:
-                    raise Violation("due: a paused job runs", repr(name), facts=Verdict(name))
-        for name, job in self.jobs.items():
-            if job.is_paused:
-                continue
-            with rules.LATE_TICKS if job.is_late else rules.RUNS:
-                if violation := _judged(name, job, runs[name]):
-                    self.cleanup.close()  # the search for the cause needs timelines of its own
-                    raise blamed(self.parts, job.expression, violation)
-            job.settle(runs[name])
-
-
-class Pauses(Runs):
-    """The rule for a scheduler that is `Pausing`."""
-
-    @precondition(lambda self: self.jobs)
+    @precondition(lambda self: "pause" in self.uses and self.present)
     @rule(when=_MOSTLY_NOW, name=_NAME)
     def pause_or_resume(self, when: When, name: str) -> None:
         """Pause or resume a job."""
         self.wait(when)
-        self.toggle_job(_among(name, list(self.jobs)))
+        if self.present:
+            self.toggle_job(among(name, self.present))
 
+    @precondition(lambda self: self.behaviors and self.present)
+    @rule(name=_NAME, data=st.data())
+    def change_callback(self, name: str, data: st.DataObject) -> None:
+        """Let a job fail or remove itself."""
+        name, behavior = among(name, self.present), data.draw(st.sampled_from(self.behaviors))
+        # A one-off job may be gone by the time that it runs.
+        if behavior is Behavior.FAILS or not isinstance(self.jobs[name], OneOffJob):
+            self.set_behavior(name, behavior)
 
-class Restarts(Runs):
-    """The rule for a scheduler that is `Restarting`."""
-
+    @precondition(lambda self: "restart" in self.uses)
     @rule(when=_MOSTLY_NOW)
     def restart(self, when: When) -> None:
-        """Restart the scheduler."""
+        """Call `restart`."""
         self.wait(when)
         self.restart_now()
 
-
-def _among(name: str, names: list[str]) -> str:
-    return name if name in names else names[0]
-
-
-def _judged(name: str, job: ModelJob, runs: int) -> Violation | None:
-    """Return the violation if a job must not run this often at the current time."""
-    fewest, most = job.bounds()
-    if fewest <= runs <= most:
-        return None
-    policy = f' (missed = "{job.features.missed}")' if job.features.missed else ""
-    if runs < fewest:
-        summary = "due: a job that is due does not run"
-        required = [slot.at_s for slot in job.pending if slot.is_required]
-        fact = f"was due at {text_of(required[0])}" if required else "has missed runs left"
-        expected = "a run"
-    else:
-        summary = "due: a job runs although no run is due"
-        fact = f"is next due at {text_of(next(job.upcoming()).at_s)}"
-        expected = f"at most {_runs(most)}" if most else _runs(0)
-    detail, verdict = f"{name!r} {fact}{policy}", Verdict(name, fewest, most)
-    return Violation(summary, detail, expected=expected, actual=_runs(runs), facts=verdict)
-
-
-def _runs(count: int) -> str:
-    return {0: "no run", 1: "1 run"}.get(count, f"{count} runs")
+    @precondition(lambda self: "reopen" in self.uses)
+    @rule(when=_MOSTLY_NOW, is_killed=st.booleans())
+    def reopen(self, when: When, is_killed: bool) -> None:
+        """Open a new scheduler on the files of the old one."""
+        self.wait(when)
+        self.reopen_now(not is_killed)

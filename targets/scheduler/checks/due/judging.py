@@ -1,0 +1,183 @@
+"""Compares the runs of a scheduler's jobs with their models."""
+
+from __future__ import annotations
+
+import collections
+import math
+from collections.abc import Mapping, Sequence
+
+from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
+from fuzzfarm.targets.scheduler.checks.due.model import InvalidJob, Job
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
+from fuzzfarm.targets.scheduler.interface import Behavior, Run
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule
+
+
+class WrongRunsError(Exception):
+    """A job has run too often or too rarely.
+
+    With `look_s`, the violation's bounds are for all runs of the job up to that time. Otherwise
+    they are for those of the last tick.
+    """
+
+    def __init__(
+        self, rule: Rule, violation: Violation, job: Job | None, look_s: float | None = None
+    ) -> None:
+        super().__init__(violation)
+        self.rule, self.violation, self.job, self.look_s = rule, violation, job, look_s
+
+
+class Judge:
+    """The jobs of one scheduler. Its methods raise WrongRunsError."""
+
+    def __init__(self, has_timers: bool) -> None:
+        self._has_timers = has_timers
+        self.jobs: dict[str, Job] = {}
+        self.removed: dict[str, Job] = {}
+        self.ignored = ""
+        """The job whose next batch of runs gets no verdict."""
+        self._totals: collections.Counter[str] = collections.Counter()
+
+    def remove(self, name: str) -> None:
+        """Record that a job is removed."""
+        self.removed[name] = self.jobs.pop(name)
+
+    def advance(self, now_s: float) -> None:
+        """Move all jobs to a later time."""
+        for job in self.jobs.values():
+            job.advance(now_s)
+
+    def tick(self, named: Mapping[str, int], called: Sequence[Run], *, is_complete: bool) -> None:
+        """Judge the runs of a tick, which has returned their names or called their callbacks."""
+        runs = collections.Counter(run.name for run in called) or collections.Counter(named)
+        for name in runs:
+            self._require_active(name)
+        for run in called:
+            if run.behavior is Behavior.FAILS:
+                self.jobs[run.name].fail()
+        for name, job in self.jobs.items():
+            if job.is_paused or not job.is_judged:
+                continue
+            rule = _rule_of(job, is_late=job.is_late)
+            rule.count()
+            fewest, most = job.bounds()
+            if not fewest <= runs[name] <= most:
+                violation = _wrong_count(name, job, runs[name], Verdict(name, fewest, most))
+                raise WrongRunsError(rule, violation, job)
+            if is_complete or runs[name]:  # otherwise the scheduler may not have looked at the job
+                job.settle(runs[name])
+        self._totals.update(runs)
+        for run in called:
+            if run.behavior is Behavior.REMOVES_ITSELF:
+                self.remove(run.name)
+
+    def between_ticks(self, runs: Sequence[Run], now_s: float) -> None:
+        """Judge the runs that timers have made up to a time, or that a call has made at once."""
+        ignored, self.ignored = self.ignored, ""
+        for run in runs:
+            if run.name != ignored:
+                self._judge(run)
+            self._totals[run.name] += 1
+        if self._has_timers:
+            for name in self.jobs:
+                self._require_punctual(name, now_s)
+        self.advance(now_s)
+
+    def _judge(self, run: Run) -> None:
+        name, at_s = run.name, run.at_s
+        self._require_active(name, look_s=math.floor(at_s) + 1)
+        job = self.jobs[name]
+        if self._has_timers:
+            self._require_punctual(name, at_s)
+        job.advance(at_s)
+        if job.is_judged and not self._takes(job, at_s):
+            next_s = job.next_due(at_s) or math.inf
+            look_s = min(math.floor(at_s) + 1, (at_s + next_s) / 2)
+            verdict = Verdict(name, 0, self._totals[name])
+            violation = _extra(name, job, verdict, "no run", f"a run at {text_of(at_s)}")
+            raise WrongRunsError(_rule_of(job), violation, job, look_s)
+        if run.behavior is Behavior.FAILS:
+            job.fail()
+        elif run.behavior is Behavior.REMOVES_ITSELF:
+            self.remove(name)
+
+    def _takes(self, job: Job, at_s: float) -> bool:
+        if self._has_timers:
+            return job.take_run(at_s)
+        if job.bounds()[1] == 0:
+            return False
+        job.settle(1)
+        return True
+
+    def _require_active(self, name: str, look_s: float | None = None) -> None:
+        rules.INACTIVE.count()
+        if name in self.jobs and not self.jobs[name].is_paused:
+            return
+        kind = "a removed" if name in self.removed else "an unknown"
+        if name in self.jobs:
+            kind = "a paused"
+        verdict = Verdict(name, 0, 0 if look_s is None else self._totals[name])
+        violation = Violation(f"due: {kind} job runs", repr(name), facts=verdict)
+        raise WrongRunsError(rules.INACTIVE, violation, None, look_s)
+
+    def _require_punctual(self, name: str, now_s: float) -> None:
+        job = self.jobs[name]
+        if job.is_paused or not job.is_judged:
+            return
+        rules.TIMERS.count()
+        job.advance(now_s)
+        if (due_s := job.overdue(now_s)) is None:
+            return
+        grace_s = job.features.grace
+        violation = Violation(
+            f"due: {job.kind} that is due does not run",
+            f"{name!r} was due at {text_of(due_s)}",
+            expected=f"a run within {grace_s:g} s",
+            actual="no run",
+            facts=Verdict(name, self._totals[name] + 1, None),
+        )
+        look_s = max(due_s, job.excused_s) + max(grace_s, 0.5)
+        raise WrongRunsError(rules.TIMERS, violation, job, look_s)
+
+
+def _rule_of(job: Job, *, is_late: bool = False) -> Rule:
+    if isinstance(job, InvalidJob):
+        return rules.IMPOSSIBLE
+    return rules.LATE_TICKS if is_late else rules.RUNS
+
+
+def _wrong_count(name: str, job: Job, runs: int, verdict: Verdict) -> Violation:
+    if runs >= verdict.fewest:
+        expected = f"at most {_runs(verdict.most)}" if verdict.most else _runs(0)
+        return _extra(name, job, verdict, expected, _runs(runs))
+    due_s = job.missed_due()
+    fact = "has missed runs left" if due_s is None else f"was due at {text_of(due_s)}"
+    return Violation(
+        f"due: {job.kind} that is due does not run",
+        f"{name!r} {fact}{_policy(job)}",
+        expected="a run",
+        actual=_runs(runs),
+        facts=verdict,
+    )
+
+
+def _extra(name: str, job: Job, verdict: Verdict, expected: str, actual: str) -> Violation:
+    next_s = job.next_due(job.until_s)
+    fact = "has no due time left" if next_s is None else f"is next due at {text_of(next_s)}"
+    return Violation(
+        f"due: {job.kind} runs although no run is due",
+        f"{name!r} {fact}{_policy(job)}",
+        expected=expected,
+        actual=actual,
+        facts=verdict,
+    )
+
+
+def _policy(job: Job) -> str:
+    return f' (missed = "{job.features.missed}")' if job.features.missed else ""
+
+
+def _runs(count: int) -> str:
+    return {0: "no run", 1: "1 run"}.get(count, f"{count} runs")

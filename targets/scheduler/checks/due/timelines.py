@@ -1,0 +1,13 @@
+"""Makes the virtual time in which a subject of the check `due` runs."""
+
+from __future__ import annotations
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.interface import Parts
+
+
+def timeline_of(parts: Parts, begin_s: float, kind: type[Timeline] = Timeline) -> Timeline:
+    """Return a timeline with the event loop and the timers that the subject needs."""
+    return kind(
+        begin_s=begin_s, is_asynchronous=parts.is_asynchronous, has_threads=parts.has_threads
+    )

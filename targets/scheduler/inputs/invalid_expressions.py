@@ -1,0 +1,72 @@
+"""Strategies for expressions that most dialects reject, and for those that match no day."""
+
+from __future__ import annotations
+
+import calendar
+import functools
+import re
+from typing import Final
+
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE
+from fuzzfarm.targets.scheduler.inputs import invalid_fragments, portable_expressions
+from fuzzfarm.targets.scheduler.interface import Features
+
+_LEAP_YEAR: Final = 2024
+_MOST_DIGITS: Final = 4
+"""A parser may expand a range before it tests the bounds, which is slow only for huge numbers."""
+_FRAGMENTS: Final = st.sampled_from([text for text in invalid_fragments.WRONG if len(text) < 30])
+_VALID: Final = portable_expressions.jobs(Features()).map(lambda job: job[0].split())
+
+
+@functools.cache
+def expressions() -> st.SearchStrategy[str]:
+    """Return a strategy for a valid expression with one change. Some dialect may still read it."""
+    return st.one_of(_at_a_bound(), _impossible(), _with_fragment(), _with_other_length())
+
+
+def is_impossible(expression: str) -> bool:
+    """Return whether an expression asks for a day that none of its months has.
+
+    >>> is_impossible("0 0 31 2,4 *"), is_impossible("0 0 31 2,5 *")
+    (True, False)
+    """
+    found = re.fullmatch(r"[-*/,0-9]+ [-*/,0-9]+ (3[01]) ([0-9,]+) \*", expression)
+    return found is not None and {*found[2].split(",")} <= {*_months_without(int(found[1]))}
+
+
+def _months_without(day: int) -> list[str]:
+    return [str(month) for month in range(1, 13) if calendar.monthrange(_LEAP_YEAR, month)[1] < day]
+
+
+@st.composite
+def _impossible(draw: st.DrawFn) -> str:
+    minute, hour, *_ = draw(_VALID)
+    day = draw(st.integers(30, 31))
+    months = draw(st.lists(st.sampled_from(_months_without(day)), min_size=1, unique=True))
+    return f"{minute} {hour} {day} {','.join(sorted(months, key=int))} *"
+
+
+@st.composite
+def _at_a_bound(draw: st.DrawFn) -> str:
+    """Put a number that is out of range, or 0, into a term of any kind."""
+    fields, index = draw(_VALID), draw(st.integers(0, len(FIVE) - 1))
+    field = FIVE[index]
+    beyond = [text for text in invalid_fragments.beyond(field) if len(text) <= _MOST_DIGITS]
+    wrong = draw(st.just("0") | st.sampled_from(beyond))
+    template = draw(st.sampled_from(invalid_fragments.DAMAGES))
+    fields[index] = template.format(draw(st.integers(field.low, field.high)), wrong)
+    return " ".join(fields)
+
+
+@st.composite
+def _with_fragment(draw: st.DrawFn) -> str:
+    fields = draw(_VALID)
+    fields[draw(st.integers(0, len(FIVE) - 1))] = draw(_FRAGMENTS)
+    return " ".join(fields)
+
+
+@st.composite
+def _with_other_length(draw: st.DrawFn) -> str:
+    return " ".join((draw(_VALID) * 2)[: draw(st.sampled_from((4, 6, 0, 1, 3, 8)))])

@@ -1,0 +1,204 @@
+"""Finds the methods of the user's scheduler, and the meaning of their parameters, by name."""
+
+from __future__ import annotations
+
+import dataclasses
+import inspect
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
+
+_ANY_JOB: Final = ("add", "add_job", "schedule", "register", "add_task")
+"""The names that leave open which kind of job a method adds."""
+_USUAL: Final = {
+    "add": ("add_cron", "add_cron_job", "schedule_cron", "cron"),
+    "add_interval": (
+        *("add_interval", "add_interval_job", "schedule_interval", "interval", "every"),
+        *("add_every", "run_every", "call_every", "schedule_every"),
+        *("add_periodic", "schedule_periodic", "add_recurring", "run_repeating", "repeat"),
+    ),
+    "add_once": (
+        *("add_once", "schedule_once", "run_once", "once", "add_one_off", "add_one_shot"),
+        *("add_at", "call_at", "run_at", "schedule_at", "at"),
+        *("call_later", "run_later", "run_after", "schedule_in", "add_timeout", "after"),
+    ),
+    "remove": ("remove", "remove_job", "unschedule", "cancel", "unregister", "remove_task"),
+    "run_due": ("run_due", "run_pending", "tick", "due_jobs", "pop_due", "due", "poll"),
+    "pause": ("pause", "pause_job", "disable", "disable_job"),
+    "resume": ("resume", "resume_job", "enable", "enable_job"),
+    "restart": ("restart",),
+}
+"""The usual names of each method of the interface."""
+TIMING: Final = {"add": "expression", "add_interval": "interval", "add_once": "due"}
+"""The role that specifies when a job runs, for each operation that adds one."""
+_CALLBACK: Final = r"callback|func|function|fn|action|handler|target"
+_PARAMETERS: Final = (
+    Role("name", r"(job_?|task_?)?(name|id|key)"),
+    Role("expression", r"(cron_?)?(expr|expression|spec|pattern|schedule|string)|cron|crontab"),
+    Role("interval", r"(interval|period|every)(_\w+)?|seconds|secs|minutes"),
+    Role(
+        "due",
+        r"(due|delay|deadline)(_\w+)?|(run|fire)_(at|date|time)|at|when|eta|after|seconds"
+        r"|time|timestamp|moment|date|dt|ts",
+    ),
+    Role(
+        "now",
+        r"now|after|at|when|since|start|base|moment|dt|ts|time|timestamp|(now|after)_\w+"
+        r"|(current|start|base|from)_(time|date|dt)",
+    ),
+    Role("zone", r"zone|tz|tzinfo|time_?zone"),
+    Role("callback", _CALLBACK),
+    Role("clock", r"clock|(time|now)_?(fn|func)", keeps_default=True),  # a default is virtual too
+    Role("listener", rf"{_CALLBACK}|on_(run|fire|due|job)|runner|execute|dispatch"),
+)
+_ONLY_NOW: Final = Role("now", r"now(_\w+)?|current_time")
+"""The current time, where a name such as `start` or `at` may be about the job instead."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Method:
+    """A method of the user's class, with the way to call it."""
+
+    name: str
+    roles: Binding
+    is_certain: bool = True
+    """Whether a name shows the kind of job that it adds. Otherwise only a sample can."""
+    unit: Form | Span | None = None
+    """The representation of its interval or its due time."""
+
+
+def roles_of(
+    function: Any, order: Sequence[str], named: Sequence[str], *, skip: int = 0
+) -> Binding:
+    """Match a function's parameters. `skip` is 1 for a method that is taken from its class."""
+    roles = [role for role in _PARAMETERS if role.name in (*order, *named)]
+    return binding.match(function, roles, order, skip)
+
+
+def methods_of(code: Code, features: Features) -> dict[str, Method]:
+    """Return the method for each operation that may have one. Raise MisfitError for too few."""
+    found = {}
+    for operation in _USUAL:
+        if method := next(_candidates(code, operation, features), None):
+            found[operation] = method
+        elif declared := code.methods.get(operation):
+            raise MisfitError(
+                f"methods.{operation} names {declared!r}, but {code.name.qualname} has no such "
+                "method with suitable parameters"
+            )
+    if "resume" not in found or "pause" not in found:
+        found.pop("pause", None)
+        found.pop("resume", None)
+    missing = [] if any(operation in found for operation in ADDING) else ["add"]
+    if "remove" not in found:
+        missing.append("remove")
+    if missing:
+        raise MisfitError(f"{code.name.qualname} has no suitable method {' or '.join(missing)}")
+    if features.zones and "add" in found and not found["add"].roles.takes("zone"):
+        raise MisfitError(
+            f"it declares zones, but {found['add'].name} has no parameter `zone`, `tz` or "
+            "`timezone`"
+        )
+    return found
+
+
+def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
+    """Return the parameters of the class. One may take the callback for all jobs."""
+    found = roles_of(code.function, (), ("now", "clock", "listener"))
+    listener = found.parameter("listener")
+    reports_runs = "run_due" in methods or any(
+        it.roles.takes("callback") for it in methods.values()
+    )
+    if listener is not None and listener.default is not listener.empty and reports_runs:
+        return roles_of(code.function, (), ("now", "clock"))
+    return found
+
+
+def _candidates(code: Code, operation: str, features: Features) -> Iterator[Method]:
+    declared = code.methods.get(operation)
+    if declared is None:
+        usual = (*_ANY_JOB, *_USUAL["add"]) if operation == "add" else _USUAL[operation]
+        if operation in ADDING[1:]:
+            usual += _ANY_JOB
+        names = [name for name in usual if name not in code.methods.values()]
+    else:
+        names = [declared] if declared else []
+    for name in names:
+        function = inspect.getattr_static(code.function, name, None) and getattr(
+            code.function, name
+        )
+        if not callable(function):
+            continue
+        if operation in ADDING:
+            is_specific = bool(declared) or name not in _ANY_JOB
+            method = _adding(name, function, operation, features, is_specific=is_specific)
+        else:
+            method = _changing(name, function, operation)
+        if method is not None:
+            yield method
+
+
+def _changing(name: str, function: Any, operation: str) -> Method | None:
+    if operation in ("run_due", "restart"):
+        return Method(name, roles_of(function, ("now",), (), skip=1))
+    roles = roles_of(function, ("name", "now"), (), skip=1)
+    # A `pause()` without a name stops the whole scheduler.
+    return Method(name, roles) if roles.takes("name") else None
+
+
+def _adding(
+    name: str, function: Any, operation: str, features: Features, *, is_specific: bool
+) -> Method | None:
+    timing = TIMING[operation]
+    roles = _adding_roles(function, timing, features)
+    parameter = roles.parameter(timing)
+    if parameter is None or not roles.takes("name"):
+        return None
+    if is_specific:
+        return Method(name, roles)
+    meanings = {role.name for role in _PARAMETERS if role.fits(parameter)} & {*TIMING.values()}
+    is_required = parameter.default is parameter.empty
+    if operation == "add":  # a parameter such as `when` or `interval` may take an expression too
+        return Method(name, roles, is_certain=meanings == {timing} and is_required)
+    if roles.unknown or (meanings - {timing} and timing not in meanings):
+        return None
+    return Method(name, roles, is_certain=meanings == {timing} and is_required)
+
+
+def _adding_roles(function: Any, timing: str, features: Features) -> Binding:
+    wanted = ["name", timing, "callback"]
+    if features.zones and timing == "expression":
+        wanted.append("zone")
+    roles = [role for role in _PARAMETERS if role.name in wanted]
+    if features.persistent:  # a callback cannot be saved
+        roles = [role._replace(keeps_default=role.name == "callback") for role in roles]
+    found = binding.match(function, [*roles, _ONLY_NOW], ("name", timing), 1)
+    expression = found.parameter("expression")
+    if expression is not None and expression.default is not None:
+        now = next(role for role in _PARAMETERS if role.name == "now")
+        wide = binding.match(function, [*roles, now], ("name", timing, "now"), 1)
+        found = wide if wide.takes(timing) else found
+    return _with_other_callback(function, found)
+
+
+def _with_other_callback(function: Any, roles: Binding) -> Binding:
+    """Give the callback to a parameter such as `job`, if it has no other role or none at all."""
+    if roles.takes("callback"):
+        return roles
+    for parameter in inspect.signature(function).parameters.values():
+        is_free = parameter.name in roles.unknown or roles.parameter("now") == parameter
+        if is_free and re.fullmatch(r"job|task|cb|callable|coro|\w+_(func|fn)", parameter.name):
+            assigned = [pair for pair in roles.assigned if pair[1] != parameter]
+            return dataclasses.replace(
+                roles,
+                assigned=(*assigned, ("callback", parameter)),
+                unknown=tuple(name for name in roles.unknown if name != parameter.name),
+            )
+    return roles

@@ -1,0 +1,232 @@
+"""Finds out with samples how the user's scheduler is opened, and how it takes and runs jobs."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import inspect
+import itertools
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
+
+SAMPLE: Final = "* * * * *"
+SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
+SAMPLE_DELAY_S: Final = 120
+"""The interval of a sample job, and the time until a sample job with one due time is due."""
+TICKS_S: Final = {
+    "add": (30, 31, 60, 90, 91, 691),
+    "add_interval": (60, 120, 121, 200, 240, 241, 361),
+    "add_once": (60, 120, 121, 200, 240, 241, 361),
+}
+"""The seconds from adding a sample job to each tick, so that one bug cannot hide the shape."""
+
+
+class _Runs(NamedTuple):
+    """The outcome of a sample job."""
+
+    shape: Shape
+    """The shape, with all that the sample has shown."""
+    delays_s: Sequence[float]
+    """The seconds from adding the job to each of its runs."""
+
+    def __repr__(self) -> str:
+        return f"{len(self.delays_s)} runs" if self.delays_s else "no run"
+
+    def is_right(self, operation: str) -> bool:
+        """Return whether the runs are those of this kind of job."""
+        early = sum(delay_s < SAMPLE_DELAY_S / 2 + 1 for delay_s in self.delays_s)
+        later = len(self.delays_s) - early
+        if operation == "add_once":
+            return (early, later) == (0, 1)
+        if operation == "add_interval":
+            return early <= 1 and 2 <= later <= 3
+        return bool(self.delays_s)
+
+
+def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape]]:
+    """Yield the ways to use a class in which it runs a job, with their names."""
+    code = sampler.code
+    methods = methods_of(code, features)
+    constructor = constructor_of(code, methods)
+    adding = [operation for operation in ADDING if operation in methods]
+    takes_callbacks = any(methods[operation].roles.takes("callback") for operation in adding)
+    if features.persistent and takes_callbacks:
+        raise MisfitError(
+            "it declares persistent, but a job's callback cannot be saved: let run_due return "
+            "the names of the jobs, or let the class take one `callback(name)` for all jobs"
+        )
+    if not ("run_due" in methods or takes_callbacks or constructor.takes("listener")):
+        raise MisfitError(f"{code.name.qualname} has no method run_due, and takes no callback")
+    # A method that surely adds a job must work, or a bug in it would go unnoticed.
+    first = [operation for operation in adding if methods[operation].is_certain][:1] or adding
+    calls = [constructor, *(method.roles for method in methods.values())]
+    forms = forms_for(calls)
+    if not any(call.takes(role) for call in calls for role in ("now", "clock")):
+        forms = forms[:1]
+    awaits = any(
+        inspect.iscoroutinefunction(getattr(code.function, it.name)) for it in methods.values()
+    )
+    for is_asynchronous in (True,) if awaits else (False, True):
+        for opening, form in itertools.product(_openings(sampler, methods, features), forms):
+            draft = Shape(code, methods, constructor, form, LifeCycle(code), is_asynchronous)
+            trial = _Trial(sampler, features, opening)
+            for operation in first:
+                if (shape := trial.fitted(draft, operation)) is not None:
+                    yield name_of(shape, operation), trial.completed(shape, operation)
+
+
+def name_of(shape: Shape, operation: str) -> str:
+    """Return the name of a shape in a contract."""
+    tick = shape.methods["run_due"].name if "run_due" in shape.methods else "timers"
+    return f"{shape.methods[operation].name}, {tick} with {shape.form.value}"
+
+
+def _openings(
+    sampler: Sampler, methods: Mapping[str, Method], features: Features
+) -> Iterator[Mapping[str, str]]:
+    """Yield the methods of the life cycle to try, as values of the setting `methods`."""
+    if "open" in sampler.code.methods or not hasattr(sampler.code.function, "start"):
+        yield {}
+        return
+    if "run_due" in methods and not features.persistent:
+        # `start` may be a loop around the tick that never returns, and `stop` may depend on it.
+        yield {"open": ""}
+        yield {"open": "", "close": ""}
+    yield {}
+    yield {"open": "start"}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Trial:
+    """The samples with one way to open the scheduler."""
+
+    sampler: Sampler
+    features: Features
+    opening: Mapping[str, str]
+
+    def completed(self, shape: Shape, known: str) -> Shape:
+        """Return a shape with the other methods that add a job, as far as they fit a sample."""
+        for operation in ADDING:
+            if operation == known or operation not in shape.methods:
+                continue
+            fitted = self.fitted(shape, operation)
+            if fitted is None and (declared := shape.code.methods.get(operation)):
+                raise MisfitError(f"methods.{operation} names {declared!r}, but its job never runs")
+            others = {key: method for key, method in shape.methods.items() if key != operation}
+            shape = fitted or dataclasses.replace(shape, methods=others)
+        return shape
+
+    def fitted(self, shape: Shape, operation: str) -> Shape | None:
+        """Return the shape in which an operation adds a job that runs, or None."""
+        method, wrong = shape.methods[operation], None
+        for unit in _units(method, operation, shape.form):
+            methods = {**shape.methods, operation: dataclasses.replace(method, unit=unit)}
+            candidate = dataclasses.replace(shape, methods=methods)
+            runs = self.sampler.attempt(
+                functools.partial(self._sample, candidate, operation),
+                shape=name_of(shape, operation),
+                description=_description(shape, operation),
+            )
+            if isinstance(runs, MisfitError) and str(runs):
+                raise runs
+            if not isinstance(runs, _Runs):
+                continue
+            if runs.is_right(operation):
+                return runs.shape
+            # A wrong time is for the check to report. A time in a wrong unit is long past, though.
+            if method.is_certain and any(delay_s > SAMPLE_DELAY_S / 2 for delay_s in runs.delays_s):
+                wrong = wrong or runs.shape
+        return wrong
+
+    def _sample(self, shape: Shape, operation: str) -> _Runs:
+        runs = _Runs(shape, ())
+        takes_callback = shape.methods[operation].roles.takes("callback")
+        if takes_callback or shape.constructor.takes("listener"):
+            runs = self._observe(dataclasses.replace(shape, has_timers=True), operation)
+        if not runs.delays_s and "run_due" in shape.methods and not shape.has_timers:
+            runs = self._observe(shape, operation)
+        return runs
+
+    def _observe(self, shape: Shape, operation: str) -> _Runs:
+        """Add a job, and let time pass. Only a scheduler without timers gets ticks."""
+        delays_s: list[float] = []
+        with Timeline(
+            begin_s=SAMPLE_S, is_asynchronous=shape.is_asynchronous, has_threads=True
+        ) as timeline:
+            scheduler = OwnScheduler(
+                dataclasses.replace(shape, has_threads=True), timeline, self._open
+            )
+            add_sample(scheduler, operation)
+            for tick_s in TICKS_S[operation]:
+                while timeline.elapsed_s < tick_s:
+                    scheduler.wait(tick_s - timeline.elapsed_s)
+                names = [] if shape.has_timers else scheduler.run_due(moment_of(timeline.time()))
+                delays_s += [timeline.elapsed_s] * names.count("a")
+                delays_s += (it.at_s - SAMPLE_S for it in scheduler.take_runs() if it.name == "a")
+                if delays_s and operation == "add":
+                    break
+            has_threads = timeline.has_started_threads
+        if shape.has_timers and "run_due" in shape.methods and not any(delays_s):
+            delays_s = []  # a scheduler with ticks may still run a new job at once
+        observed = dataclasses.replace(
+            shape,
+            life=scheduler.instance.life,
+            has_threads=has_threads or shape.has_threads,
+            has_callbacks=scheduler.has_called,
+            awaits_callbacks=scheduler.has_awaited,
+        )
+        return _Runs(observed, delays_s)
+
+    def _open(self, make: Callable[..., object], timeline: Timeline) -> Instance:
+        with _declaring(self.sampler, self.opening):
+            return life_cycle.learn(
+                self.sampler, make, timeline, is_persistent=self.features.persistent
+            )
+
+
+@contextlib.contextmanager
+def _declaring(sampler: Sampler, methods: Mapping[str, str]) -> Iterator[None]:
+    """Within this context, let the setting `methods` have further entries."""
+    declared = sampler.code.methods
+    sampler.code.methods = {**methods, **declared}
+    try:
+        yield
+    finally:
+        sampler.code.methods = declared
+
+
+def add_sample(scheduler: OwnScheduler, operation: str) -> None:
+    """Add the job `a` at the time of the samples."""
+    if operation == "add":
+        scheduler.add("a", SAMPLE, moment_of(SAMPLE_S), "UTC")
+    elif operation == "add_interval":
+        scheduler.add_interval("a", SAMPLE_DELAY_S)
+    else:
+        scheduler.add_once("a", moment_of(SAMPLE_S + SAMPLE_DELAY_S))
+
+
+def _units(method: Method, operation: str, form: Form) -> Sequence[Form | Span | None]:
+    if operation == "add":
+        return [None]
+    if operation == "add_interval":
+        return spans_for(method.roles, "interval")
+    forms = [form] if method.roles.takes("now") else []
+    forms += forms_for([method.roles], "due")
+    return [*dict.fromkeys(forms), *spans_for(method.roles, "due")]
+
+
+def _description(shape: Shape, operation: str) -> str:
+    timing = {"add": repr(SAMPLE), "add_interval": SAMPLE_DELAY_S}.get(operation, "a near time")
+    tick = f"{shape.methods['run_due'].name}()" if "run_due" in shape.methods else "waiting"
+    return f"{shape.methods[operation].name}('a', {timing}) and then {tick}"

@@ -1,0 +1,285 @@
+"""One instance of the user's scheduler, which records the calls of its jobs' callbacks."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import functools
+import inspect
+from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks.due.failing_jobs import JobError, is_job_error
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.interface import Behavior, Run
+from fuzzfarm.targets.scheduler.subjects.code_methods import Method
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, in_form
+from fuzzfarm.targets.toolkit import calls
+from fuzzfarm.targets.toolkit.oracles import shown
+
+MOST_TIMERS: Final = 150
+"""The number of timers after which a wait ends early, because some schedulers poll each second."""
+_FIRST_STRETCH_S: Final = 64
+"""The seconds that a wait always passes, so that any scheduler reaches the next minute."""
+_SETTLING_ROUNDS: Final = 10
+"""The rounds of the event loop that a run may take from its timer to its callback."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Shape:
+    """The way in which the user's class is used."""
+
+    code: Code
+    methods: Mapping[str, Method]
+    constructor: Binding
+    form: Form
+    life: LifeCycle
+    is_asynchronous: bool
+    has_threads: bool = False
+    has_timers: bool = False
+    has_callbacks: bool = False
+    """Whether it reports runs by calling back, rather than in the result of a tick."""
+    awaits_callbacks: bool = False
+
+
+class OwnScheduler:
+    """An instance of the user's class as a `JobScheduler` that is `Pausing` and `Restarting`."""
+
+    def __init__(
+        self,
+        shape: Shape,
+        timeline: Timeline,
+        open_instance: Callable[[Callable[..., object], Timeline], Instance] | None = None,
+    ) -> None:
+        """Create and open the user's object. `open_instance` replaces the shape's life cycle."""
+        self._code, self._shape, self._timeline = shape.code, shape, timeline
+        self._runs: list[Run] = []
+        self._behaviors: dict[str, Behavior] = {}
+        self._errors: list[Exception] = []
+        """The exceptions of the calls that callbacks have made, which the scheduler may swallow."""
+        self.has_called = self.has_awaited = False
+        """Whether a callback has been called, and whether its result has been awaited."""
+        self.instance = (open_instance or shape.life.open)(self._maker(), timeline)
+        timeline.before_exit(self.close)
+
+    def _maker(self) -> Callable[..., object]:
+        shape = self._shape
+
+        def bind() -> functools.partial[Any]:
+            values = {
+                "now": self._now(),
+                "clock": lambda: in_form(self._now(), shape.form),
+                "listener": lambda job, *_, **__: self._run(_name_in(job)),
+            }
+            given = converted(values, shape.constructor, shape.form)
+            return shape.constructor.bind(shape.code.function, given)
+
+        def make_now(*arguments: object, **keywords: object) -> object:
+            return bind()(*arguments, **keywords)
+
+        # An instance that is reopened needs the time of that moment.
+        is_stale = shape.constructor.takes("now") and shape.life.parameter is not None
+        return make_now if is_stale else bind()
+
+    def bound(self, operation: str, **values: Any) -> functools.partial[Any]:
+        """Return the call of the user's method. `now`, `zone` and `callback` have defaults."""
+        method, name = self._shape.methods[operation], values.get("name", "")
+
+        def callback(*_: object, **__: object) -> _Result:
+            return self._run(name)
+
+        values = {"now": self._now(), "zone": "UTC", "callback": callback, **values}
+        given = converted(values, method.roles, self._shape.form, method.unit)
+        return method.roles.bind(getattr(self.instance.value, method.name), given)
+
+    def names_in(self, result: object) -> list[str]:
+        """Return the jobs that a result of `run_due` names."""
+        return [_name_in(item) for item in result] if isinstance(result, Iterable) else []
+
+    def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
+        """Add a cron job."""
+        self._add("add", name, expression=expression, now=now, zone=zone)
+
+    def add_interval(self, name: str, interval: int) -> None:
+        """Add a job that runs every `interval` seconds."""
+        self._add("add_interval", name, interval=interval)
+
+    def add_once(self, name: str, due: datetime.datetime) -> None:
+        """Add a job that runs once."""
+        self._add("add_once", name, due=due)
+
+    def _add(self, operation: str, name: str, **values: object) -> None:
+        self._behaviors.pop(name, None)
+        self._call(operation, name=name, **values)
+
+    def remove(self, name: str) -> None:
+        """Remove a job."""
+        self._call("remove", name=name)
+
+    def run_due(self, now: datetime.datetime) -> list[str]:
+        """Tick. Return the names of the jobs that have run, unless their callbacks were called."""
+        result = self._code.call(self.bound("run_due", now=now), time=self._timeline)
+        returned = self._code.call(list, result) if isinstance(result, Iterable) else []
+        self.wait(0)  # a callback may run in a task of its own
+        return [] if self.has_called else self.names_in(returned)
+
+    def pause(self, name: str) -> None:
+        """Pause a job."""
+        self._call("pause", name=name)
+
+    def resume(self, name: str, now: datetime.datetime) -> None:
+        """Resume a job."""
+        self._call("resume", name=name, now=now)
+
+    def restart(self, now: datetime.datetime) -> None:
+        """Call `restart`, which may return a new instance."""
+        result = self._call("restart", now=now)
+        if isinstance(result, self._code.function):
+            self.instance.value = result
+
+    def reopen(self, *, is_closed: bool) -> None:
+        """Replace the instance with a new one on the same files."""
+        with _ignoring_job_errors():
+            if is_closed:
+                self.instance.reopen()
+            else:
+                self.instance.reopen_unclosed()
+        if not self.instance.is_open:
+            self.instance.start()
+
+    def set_behavior(self, name: str, behavior: Behavior) -> None:
+        """Change what the callback of a job does from now on."""
+        self._behaviors[name] = behavior
+
+    def take_runs(self) -> list[Run]:
+        """Return the calls of callbacks that have not been taken yet."""
+        runs, self._runs = self._runs, []
+        return runs
+
+    def wait(self, seconds: float) -> None:
+        """Let time pass, but less of it if the scheduler sets many timers.
+
+        Raise the first exception of a task or a thread, unless a job has raised it on purpose.
+        """
+        timeline = self._timeline
+        if not self._shape.is_asynchronous and not self._shape.has_threads:
+            timeline.wait(seconds)
+        else:
+            most_timers, stretch_s = timeline.timer_count + MOST_TIMERS, _FIRST_STRETCH_S
+            while seconds > 0 and timeline.timer_count < most_timers:
+                self._pass(min(stretch_s, seconds))
+                seconds, stretch_s = seconds - stretch_s, 2 * stretch_s
+            if self._shape.is_asynchronous:
+                timeline.run(_settle)
+            self._pass(0)
+        if self._errors:
+            raise self._errors.pop(0)
+
+    def _pass(self, seconds: float) -> None:
+        while True:
+            try:
+                with calls.recording():  # waiting is no call to the user's code
+                    self._code.call(self._timeline.wait, seconds)
+            except Exception as error:  # all but those of failing jobs are raised again
+                if not is_job_error(error):
+                    raise
+                seconds = 0  # the time has passed, but there may be further errors
+            else:
+                return
+
+    def close(self) -> None:
+        """Close the user's object, unless it is closed."""
+        with _ignoring_job_errors():
+            self.instance.close()
+
+    def _now(self) -> datetime.datetime:
+        return moment_of(self._timeline.time())
+
+    def _call(self, operation: str, **values: object) -> Any:
+        with _ignoring_job_errors():
+            return self._code.call(self.bound(operation, **values), time=self._timeline)
+
+    def _run(self, name: str) -> _Result:
+        """Record a run. A job that is awaited acts only then, like a coroutine function."""
+        behavior = self._behaviors.get(name)
+        if behavior is Behavior.REMOVES_ITSELF:
+            del self._behaviors[name]
+        self.has_called = True
+        self._runs.append(Run(name, self._timeline.time(), behavior))
+        if self._shape.awaits_callbacks:
+            return _Result(functools.partial(self._act_awaited, name, behavior))
+        self._act(name, behavior)
+        return _Result(functools.partial(self._act_awaited, name, None))
+
+    def _act(self, name: str, behavior: Behavior | None) -> object:
+        if behavior is Behavior.FAILS:
+            raise JobError(f"the job {name!r} fails")
+        if behavior is Behavior.REMOVES_ITSELF:
+            with self._noting_errors():
+                return self.bound("remove", name=name)()
+        return None
+
+    async def _act_awaited(self, name: str, behavior: Behavior | None) -> None:
+        self.has_awaited = True
+        result = self._act(name, behavior)
+        if inspect.iscoroutine(result):
+            with self._noting_errors():
+                await result
+
+    @contextlib.contextmanager
+    def _noting_errors(self) -> Generator[None]:
+        try:
+            yield
+        except Exception as error:  # `wait` raises it
+            self._errors.append(error)
+
+
+@contextlib.contextmanager
+def _ignoring_job_errors() -> Generator[None]:
+    """Return a context for a call that may await the task of a job that has failed."""
+    try:
+        yield
+    except Exception as error:  # all but those of failing jobs are raised again
+        if not is_job_error(error):
+            raise
+
+
+async def _settle() -> None:
+    import asyncio  # it is slow to import
+
+    for _ in range(_SETTLING_ROUNDS):
+        await asyncio.sleep(0)
+
+
+class _Result(Coroutine[Any, Any, None]):
+    """The result of a callback: a coroutine that the scheduler may also ignore."""
+
+    def __init__(self, begin: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        self._begin = begin
+
+    @functools.cached_property
+    def _coroutine(self) -> Coroutine[Any, Any, None]:
+        return self._begin()
+
+    def __await__(self) -> Generator[Any, None, None]:
+        return self._coroutine.__await__()
+
+    def send(self, value: Any) -> Any:
+        return self._coroutine.send(value)
+
+    def throw(self, *error: Any) -> Any:
+        return self._coroutine.throw(*error)
+
+    def close(self) -> None:
+        self._coroutine.close()
+
+
+def _name_in(run: object) -> str:
+    """Return the name in a job, or in a tuple such as `(time, name)`."""
+    fields = run if isinstance(run, tuple) else (getattr(run, it, None) for it in ("name", "id"))
+    return next((it for it in (run, *fields) if isinstance(it, str)), shown(run))
