@@ -64,27 +64,28 @@ class OwnScheduler:
         """The exceptions of the calls that callbacks have made, which the scheduler may swallow."""
         self.has_called = self.has_awaited = False
         """Whether a callback has been called, and whether its result has been awaited."""
-        self.instance = (open_instance or shape.life.open)(self._maker(), timeline)
+        if open_instance is not None:
+            self.instance = open_instance(self._creation(), timeline)
+        elif shape.constructor.takes("now") and shape.life.parameter is not None:
+            self.instance = shape.life.open(self._create, timeline)
+        else:
+            self.instance = shape.life.open(self._creation(), timeline)
         timeline.before_exit(self.close)
 
-    def _maker(self) -> Callable[..., object]:
+    def _creation(self) -> functools.partial[Any]:
+        """Return the call of the class, without its path."""
         shape = self._shape
+        values = {
+            "now": self._now(),
+            "clock": lambda: in_form(self._now(), shape.form),
+            "listener": lambda job, *_, **__: self._run(_name_in(job)),
+        }
+        given = converted(values, shape.constructor, shape.form)
+        return shape.constructor.bind(shape.code.function, given)
 
-        def bind() -> functools.partial[Any]:
-            values = {
-                "now": self._now(),
-                "clock": lambda: in_form(self._now(), shape.form),
-                "listener": lambda job, *_, **__: self._run(_name_in(job)),
-            }
-            given = converted(values, shape.constructor, shape.form)
-            return shape.constructor.bind(shape.code.function, given)
-
-        def make_now(*arguments: object, **keywords: object) -> object:
-            return bind()(*arguments, **keywords)
-
-        # An instance that is reopened needs the time of that moment.
-        is_stale = shape.constructor.takes("now") and shape.life.parameter is not None
-        return make_now if is_stale else bind()
+    def _create(self, *arguments: object, **keywords: object) -> object:
+        """Call the class with the current time, which differs when it is reopened."""
+        return self._creation()(*arguments, **keywords)
 
     def bound(self, operation: str, **values: Any) -> functools.partial[Any]:
         """Return the call of the user's method. `now`, `zone` and `callback` have defaults."""

@@ -327,5 +327,5 @@ def trusting(expression, after):
     """Assume that the expression is valid."""
     try:
         return naive(expression, after)
-    except Exception:  # a search without validation fails in some such way
-        return [][0]
+    except Exception:  # a search without validation ends with the calendar
+        return after + datetime.timedelta.max

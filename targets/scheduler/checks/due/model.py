@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import datetime
 import itertools
+import math
 from collections.abc import Iterator
 from typing import ClassVar, Final, NamedTuple
 
@@ -141,6 +142,9 @@ class _SlotJob(Job):
         self.has_missed = False
         """Whether an earlier tick has found several due times, which may still be made up."""
         self._collected_s = now_s
+        self._coming: Iterator[Slot] = iter(())
+        self._next: Slot | None = None
+        """The first slot that has not been collected, if it is known."""
         self._unsaved = 0
         """The number of due times that a scheduler which was not closed may run again."""
 
@@ -167,14 +171,16 @@ class _SlotJob(Job):
         self._collect(now_s)
 
     def _collect(self, until_s: float) -> None:
-        if until_s <= self._collected_s:
-            return
-        coming = self.slots_after(self._collected_s)
-        passed = [*itertools.takewhile(lambda slot: slot.at_s <= until_s, coming)]
-        self._collected_s = until_s
-        self._unsaved += len(passed)
-        if self.is_judged:
-            self.pending += passed
+        while True:
+            if self._next is None:  # the search for slots ends after some years
+                self._coming = self.slots_after(self._collected_s)
+                self._next = next(self._coming, Slot(math.inf))
+            if self._next.at_s > until_s:
+                return
+            self._unsaved += 1
+            if self.is_judged:
+                self.pending.append(self._next)
+            self._collected_s, self._next = self._next.at_s, next(self._coming, None)
 
     def excuse(self) -> None:
         self.pending = [Slot(slot.at_s, is_required=False) for slot in self.pending]

@@ -30,6 +30,8 @@ When = tuple[str, float]
 """The time of a step: the seconds after `now`, or after the next due time of the named job."""
 
 NAMES: Final = ("a", "b", "c", "d", "e")
+_MOST_SHOWN: Final = 3
+"""The number of runs in one wait that a story shows."""
 
 
 def among(name: str, names: list[str]) -> str:
@@ -270,7 +272,7 @@ class Steps(RuleBasedStateMachine):
             self.log.add("look", end_s)
             raise
         runs = self.scheduler.take_runs()
-        for run in runs:
+        for run in runs[-_MOST_SHOWN:]:
             stories.add(text_of(run.at_s), f"{run.name!r} runs")
         with self._judging():
             self.judge.between_ticks(runs, self.timeline.time())
