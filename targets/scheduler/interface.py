@@ -137,6 +137,8 @@ class Features:
     """Whether it gets invalid expressions although it lacks the trait `validation`."""
     persistent: bool = feature(False)
     """Whether a new instance on the same path has the jobs of the old one."""
+    concurrent: bool = feature(False)
+    """Whether several threads, or the tasks of asynchronous code, may call it at once."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

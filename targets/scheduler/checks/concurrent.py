@@ -31,7 +31,7 @@ from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
-from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.support.errors import FarmError
 
 BEGIN_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
@@ -67,38 +67,38 @@ def strategy() -> st.SearchStrategy[Plan]:
 
 def check(plan: Plan, subject: OwnParts) -> None:
     """Raise Violation if concurrent calls have an outcome that no serial order of them has."""
-    if subject.scheduler is None:
+    if subject.shape is None:
         raise FarmError(
             f"{subject.code.name} only computes a time, so it has no jobs to race on: "
             "select a scheduler for the check concurrent"
         )
-    races.check(contest_of(subject), fitted(plan, subject))
+    races.check(contest_of(subject, subject.shape), fitted(plan, subject, subject.shape))
 
 
-def contest_of(parts: OwnParts) -> Contest:
+def contest_of(parts: OwnParts, shape: Shape) -> Contest:
     """Return the scheduler as the subject of a race."""
 
     def spelled(operation: Operation) -> str:
         if operation.name == RUNS:
             return f"counting the runs of {DUE_JOB!r}"
-        name = parts.shape.life.closing if operation == _CLOSE else parts.names[operation.name]
+        name = shape.life.closing if operation == _CLOSE else parts.names[operation.name]
         return f"{name}({', '.join(map(repr, operation.arguments))})"
 
     return Contest(
         code=parts.code,
         is_asynchronous=parts.is_asynchronous,
         timeline=functools.partial(timeline_of, parts, BEGIN_S),
-        open=functools.partial(_Scheduler, parts),
-        compared=frozenset(("remove", RUNS if parts.shape.has_callbacks else "run_due")),
+        open=functools.partial(_Scheduler, shape),
+        compared=frozenset(("remove", RUNS if shape.has_callbacks else "run_due")),
         spelled=spelled,
     )
 
 
-def fitted(plan: Plan, parts: OwnParts) -> Plan:
+def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
     """Return a plan that has only the scheduler's operations, and that ends by counting runs."""
     adding = next(name for name in ADDING if name in parts.names)
     # Closing may have to wait for a thread's timer, and virtual time stands still in a race.
-    may_close = bool(parts.shape.life.closing) and not parts.has_threads
+    may_close = bool(shape.life.closing) and not parts.has_threads
 
     def supported(operation: Operation) -> Iterator[Operation]:
         name, arguments = operation
@@ -111,7 +111,7 @@ def fitted(plan: Plan, parts: OwnParts) -> Plan:
 
     plan = plan.mapped(supported)
     counting = [_TICK] if "run_due" in parts.names else []
-    counting += [Operation(RUNS)] if parts.shape.has_callbacks else []
+    counting += [Operation(RUNS)] if shape.has_callbacks else []
     after = [*counting, *([Operation(REOPEN)] if parts.features.persistent else [])]
     after += [Operation(WAIT, (2 * DUE_S,)), *counting, Operation("remove", (OTHER_JOB,))]
     if _CLOSE in (*plan.first, *plan.second):
@@ -137,9 +137,9 @@ def values_of(operation: Operation, now_s: float) -> dict[str, Any]:
 class _Scheduler:
     """An open scheduler, which two callers share."""
 
-    def __init__(self, parts: OwnParts, timeline: Timeline) -> None:
+    def __init__(self, shape: Shape, timeline: Timeline) -> None:
         self._timeline = timeline
-        self._scheduler = OwnScheduler(parts.shape, timeline)
+        self._scheduler = OwnScheduler(shape, timeline)
         self._runs = 0
 
     @property

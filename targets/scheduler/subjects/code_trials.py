@@ -24,8 +24,13 @@ def _features(parts: Parts) -> Iterator[Trial]:
     life = parts.shape.life if isinstance(parts, OwnParts) and parts.shape else None
     if life is not None and life.location is not Location.NONE:
         yield Trial("persistent", True, _CHECKS)
-    if parts.scheduler is not None and "add" not in parts.names:
-        return
+    if parts.scheduler is None or "add" in parts.names:
+        yield from _of_expressions(parts)
+    if parts.scheduler is not None:
+        yield Trial("concurrent", True, ("concurrent",))
+
+
+def _of_expressions(parts: Parts) -> Iterator[Trial]:
     for days in ("either", "both"):
         yield Trial("days", days, _CHECKS, steps=_MANY_JOBS)
     for word in SYNTAX:

@@ -82,6 +82,7 @@ class ThreadTimers:
         self._threads: dict[threading.Thread, _Adopted] = {}
         self._caller: threading.Thread | None = None
         """The thread of the test, while it is in the subject's code."""
+        self._visitors: set[threading.Thread] = set()
         self._has_changed = threading.Lock()
         self._is_ending = False
         self._patches = contextlib.ExitStack()
@@ -126,6 +127,15 @@ class ThreadTimers:
             yield
         finally:
             self._caller = before
+
+    @contextlib.contextmanager
+    def visiting(self) -> Iterator[None]:
+        """Do the same for a further thread of the test, whose own waits take real time."""
+        self._visitors.add(threading.current_thread())
+        try:
+            yield
+        finally:
+            self._visitors.discard(threading.current_thread())
 
     @property
     def is_virtual(self) -> bool:
@@ -209,7 +219,7 @@ class ThreadTimers:
 
     def _start(self, real: Callable[..., None], thread: Any) -> None:
         current = threading.current_thread()
-        if current is not self._caller and current not in self._threads:
+        if current is not self._caller and current not in (*self._threads, *self._visitors):
             real(thread)
             return
         bootstrap = thread._bootstrap_inner

@@ -147,6 +147,10 @@ class Timeline:
             yield
         self._threads.settle()
 
+    def visiting(self) -> contextlib.AbstractContextManager[None]:
+        """Return a context in which another thread than the test's may call the subject."""
+        return contextlib.nullcontext() if self._threads is None else self._threads.visiting()
+
     def run(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Call a function, inside the event loop if there is one, and return its awaited result."""
         if self._threads is None:

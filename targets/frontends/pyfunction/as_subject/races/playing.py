@@ -140,7 +140,7 @@ class _Game:
             self.played.results[position] = self.perform(self.operations[position])
 
     def call(self, position: int) -> None:
-        with self._recording(position):
+        with self._recording(position), self.timeline.visiting():
             self.played.results[position] = self._begin(position)
 
     async def call_in_task(self, position: int) -> None:
