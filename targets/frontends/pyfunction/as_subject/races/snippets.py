@@ -45,7 +45,7 @@ def race(first, second, step):
         return pause
 
     def run(index, call, tracer):
-        sys._getframe().f_trace_opcodes = True
+        sys._getframe().f_trace_opcodes = tracer is not None  # for Python 3.12
         sys.settrace(tracer)
         results[index] = outcome(call)
 

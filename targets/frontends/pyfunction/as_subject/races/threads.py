@@ -125,6 +125,9 @@ class Threads:
 
     def run(self, calls: tuple[Calls, Calls]) -> Interleaving:
         """Make the calls, which must not raise, and return when they have ended or are stuck."""
+        # Python 3.12 reports instructions only if some frame has asked for them before `settrace`.
+        sys._getframe().f_trace_opcodes = True
+        sys._getframe().f_trace_opcodes = False
         self._callers = [_Caller(number, own) for number, own in enumerate(calls)]
         threads = [
             threading.Thread(target=self._work, args=(caller,), daemon=True)
@@ -208,6 +211,8 @@ class Threads:
                 has_returned or frame.f_code.co_code[frame.f_lasti] in _STORES
             ):
                 self._point(caller, frame, frame.f_lasti)
+            elif event == "return":  # a generator may go on in another thread
+                frame.f_trace_opcodes = False
             has_returned = False
             return on_step
 
@@ -222,7 +227,6 @@ class Threads:
             if event == "c_return" and "atheris" not in str(function.__module__):
                 has_returned = frame.f_trace is on_step
 
-        sys._getframe().f_trace_opcodes = True  # Python 3.12 needs that before `settrace`
         sys.settrace(on_call)
         sys.setprofile(on_profile)
         try:
@@ -275,4 +279,7 @@ class Threads:
                     other.is_blocked, self._turn = True, caller.number
             caller.is_blocked = False
         if self._is_over:
+            # The exception ends the tracing, and Python 3.12 crashes if a frame still expects it.
+            for frame, _ in traceback.walk_stack(sys._getframe()):
+                frame.f_trace_opcodes = False
             raise _Abandoned
