@@ -22,7 +22,7 @@ from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import Runs
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
-from fuzzfarm.targets.scheduler.interface import ADDING, Features, Parts
+from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Features, Parts
 from fuzzfarm.targets.toolkit import same_failure
 
 T = TypeVar("T")
@@ -127,12 +127,15 @@ def _with_one_job(story: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
     """Yield the calls for a job with a plain expression. Its waits must change with it."""
-    for expression, delay_s in itertools.product((_EVERY_MINUTE, HOURLY), _PLAIN_DELAYS_S):
+    timings = ((_EVERY_MINUTE, 60), (HOURLY, 3600))
+    for (expression, length_s), delay_s in itertools.product(timings, _PLAIN_DELAYS_S):
         plain = []
         for name, arguments in story:
             replacements = {
                 "create": (PLAIN_START_S,),
                 "add": (*arguments[:2], expression, "UTC"),
+                "add_interval": (*arguments[:2], length_s),
+                "add_once": (*arguments[:2], length_s, "UTC"),
                 "wait": (NAMES[0], delay_s),
             }
             plain.append(Operation(name, replacements.get(name, arguments)))
@@ -140,21 +143,27 @@ def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 
 def _is_plain(story: Sequence[Operation]) -> bool:
-    jobs = {arguments[1:3] for name, arguments in story if name == "add"}
-    is_plain_job = all(expression in (_EVERY_MINUTE, HOURLY) for _, expression in jobs)
-    return is_plain_job and story[0].arguments == (PLAIN_START_S,)
+    timings = {arguments[2] for name, arguments in story if name in ADDING}
+    return timings <= {_EVERY_MINUTE, HOURLY, 60, 3600} and story[0].arguments == (PLAIN_START_S,)
 
 
 def _variants(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
-    has_cron_job = any(operation.name == "add" for operation in story)
-    if has_cron_job and not _is_plain(story):
-        for one_job in filter(lambda it: any(map(job_of, it)), _with_one_job(story)):
-            yield from _with_plain_times(one_job)
-        if len(set(filter(None, map(job_of, story)))) > 1:
-            yield from _with_plain_times(story)
+    if story[0].name == "create":
+        yield from _with_fewer_abilities(story)
+    if story[0].name == "create" and not _is_plain(story):
+        for fewer in (*_with_one_job(story), story):
+            yield from _with_plain_times(fewer)
     yield from _with_simpler_jobs(features, story)
     yield from _with_simpler_times(story)
     yield from _with_first_names(story)
+
+
+def _with_fewer_abilities(story: list[Operation]) -> Iterator[list[Operation]]:
+    for name in sorted(set(filter(None, map(job_of, story)))):
+        yield [operation for operation in story if job_of(operation) != name]
+    for index, (kind, arguments) in enumerate(story):
+        if kind == "behave" and arguments[-1] is Behavior.REMOVES_ITSELF:
+            yield replaced(story, index, Operation("remove", arguments[:2]))
 
 
 def _with_simpler_jobs(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Sequence
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
@@ -102,7 +103,9 @@ def written(
     line = story_scripts.raising_line(raised, parts.code.modules) or line
     expected = story_scripts.instead_of(raised)
     if story[-1].name == "look":
-        ending = _in_background(parts, steps, raised)
+        if not parts.has_timers:  # no script can reach the task or thread that has failed
+            return expected, None
+        ending = _in_background(writer, steps, raised)
         return ending.expected, writer.script([], ending, imports=["import signal"], line=line)
     *earlier, call = writer.subject.call(story[-1]).splitlines()
     may_reject = story[-1].name in ("add_invalid", "next_invalid")
@@ -113,15 +116,18 @@ def written(
     return expected, writer.script(steps, ending, imports=script.imports, line=line)
 
 
-def _in_background(parts: OwnParts, steps: Sequence[Step], error: BaseException) -> Ending:
+def _in_background(writer: StoryWriter, steps: Sequence[Step], error: BaseException) -> Ending:
     """Return a whole story whose error no call has raised, but a timer, a task or a thread."""
     if not can_replay(error):
         script = scripts.raising(scripts.Setting(()), steps[-1].code, error, may_reject=False)
         return Ending("no endless loop", script.session[-1], script.test, steps[:-1])
-    collecting = "threading.excepthook = lambda failure: errors.append(failure.exc_value)"
-    check = ["assert not errors"]
-    if parts.is_asynchronous:
+    clock, before = writer.clock, [*steps]
+    clock.variables.append("errors = []")
+    if clock.has_virtual_loop:
         handler = 'lambda _, context: errors.append(context.get("exception"))'
-        collecting = f"asyncio.get_running_loop().set_exception_handler({handler})"
-    before = [Step("errors = []"), Step(collecting), *steps]
-    return Ending("no exception in the background", Step("errors", repr([error])), check, before)
+        before.insert(0, Step(f"loop.set_exception_handler({handler})"))
+    else:
+        hook = ("threading.excepthook", "lambda failure: errors.append(failure.exc_value)")
+        clock.fake = dataclasses.replace(clock.fake, more=(*clock.fake.more, hook))
+    last = Step("errors", repr([error]))
+    return Ending("no exception in the background", last, ["assert not errors"], before)

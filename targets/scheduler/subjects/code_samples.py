@@ -150,6 +150,14 @@ class _Trial:
         return wrong
 
     def _sample(self, shape: Shape, operation: str) -> _Runs:
+        try:
+            return self._runs(shape, operation)
+        except RuntimeError as error:
+            if shape.is_asynchronous or "event loop" not in str(error):
+                raise
+            return _Runs(shape, ())  # this is no bug, and a later sample has an event loop
+
+    def _runs(self, shape: Shape, operation: str) -> _Runs:
         runs = _Runs(shape, ())
         takes_callback = shape.methods[operation].roles.takes("callback")
         if takes_callback or shape.constructor.takes("listener"):
@@ -169,8 +177,7 @@ class _Trial:
             )
             add_sample(scheduler, operation)
             for tick_s in TICKS_S[operation]:
-                while timeline.elapsed_s < tick_s:
-                    scheduler.wait(tick_s - timeline.elapsed_s)
+                _wait_until(tick_s, scheduler, timeline)
                 names = [] if shape.has_timers else scheduler.run_due(moment_of(timeline.time()))
                 delays_s += [timeline.elapsed_s] * names.count("a")
                 delays_s += (it.at_s - SAMPLE_S for it in scheduler.take_runs() if it.name == "a")
@@ -193,6 +200,15 @@ class _Trial:
             return life_cycle.learn(
                 self.sampler, make, timeline, is_persistent=self.features.persistent
             )
+
+
+def _wait_until(elapsed_s: float, scheduler: OwnScheduler, timeline: Timeline) -> None:
+    while timeline.elapsed_s < elapsed_s:
+        try:
+            scheduler.wait(elapsed_s - timeline.elapsed_s)
+        except Exception:  # once a job has run, the shape fits, and the check reports the error
+            if not scheduler.has_called:
+                raise
 
 
 @contextlib.contextmanager
