@@ -13,6 +13,7 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import uncalled_methods
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
@@ -203,6 +204,10 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
 
 def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
     for name, shape in shapes_of(sampler, features):
+        called = [method.name for method in shape.methods.values()]
+        uncalled_methods.report(
+            shape.code.function, [*called, shape.life.opening, shape.life.closing]
+        )
         calls = {operation: method.roles for operation, method in shape.methods.items()}
         parts = OwnParts(
             features,
