@@ -9,6 +9,7 @@ import threading
 import time
 
 GLOBAL_LOCK = threading.Lock()
+GLOBAL_REENTRANT_LOCK = threading.RLock()
 
 
 class Locked:
@@ -72,6 +73,12 @@ class Deadlocking(Locked):
             total = self._incr(key, by)
             with self.journal:
                 return total
+
+
+class GlobalDeadlock(Deadlocking):
+    def __init__(self):
+        super().__init__()
+        self.lock, self.journal = GLOBAL_REENTRANT_LOCK, GLOBAL_LOCK
 
 
 class OneLine:

@@ -139,6 +139,17 @@ def test_a_deadlock_is_a_finding(store, fix, request):
     assert findings.passes(findings.source_of(found, (store.__name__, fix)), request)
 
 
+@needs_switches
+@pytest.mark.integration
+def test_a_deadlock_leaves_no_thread_and_no_held_lock():
+    threads_before = threading.active_count()
+    for _ in range(2):
+        violation = races.violation_of("kv", racing.GlobalDeadlock, DEADLOCK)
+        assert violation.oracle == "concurrent: deadlock in Deadlocking.incr and Locked.delete"
+    assert threading.active_count() <= threads_before
+    assert not racing.GLOBAL_LOCK.locked()
+
+
 def test_a_store_that_is_bound_to_one_thread_is_reported():
     violation = races.violation_of("kv", racing.OneThreadOnly, Plan((), (GET,), (GET,), gaps=(0,)))
     assert violation.oracle == "concurrent: ProgrammingError in OneThreadOnly.get"

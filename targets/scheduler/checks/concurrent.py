@@ -39,8 +39,8 @@ DUE_JOB, OTHER_JOB = "a", "b"
 DUE_S: Final = 30
 RUNS: Final = "runs"
 """The operation that counts the calls of the due job's callback so far."""
-_EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
-_DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
+EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
+DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
 _TICK: Final = Operation("run_due")
 _CLOSE: Final = Operation("close")
 
@@ -119,15 +119,15 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
     return dataclasses.replace(plan, after=tuple(after))
 
 
-def values_of(operation: Operation, now_s: float) -> dict[str, Any]:
+def _values_of(operation: Operation, now_s: float) -> dict[str, Any]:
     """Return the values for the parameters of an operation's method."""
     now = moment_of(now_s)
     if not operation.arguments:
         return {"now": now}
     (name,) = operation.arguments
-    delay_s = _DELAYS_S[name]
-    timing = {
-        "add": {"expression": _EXPRESSIONS[name], "zone": "UTC"},
+    delay_s = DELAYS_S[name]
+    timing: dict[str, dict[str, object]] = {
+        "add": {"expression": EXPRESSIONS[name], "zone": "UTC"},
         "add_interval": {"interval": delay_s},
         "add_once": {"due": now + datetime.timedelta(seconds=delay_s)},
     }
@@ -138,7 +138,7 @@ class _Scheduler:
     """An open scheduler, which two callers share."""
 
     def __init__(self, shape: Shape, timeline: Timeline) -> None:
-        self._timeline = timeline
+        self._timeline, self._has_callbacks = timeline, shape.has_callbacks
         self._scheduler = OwnScheduler(shape, timeline)
         self._runs = 0
 
@@ -157,18 +157,17 @@ class _Scheduler:
         if operation == _CLOSE:
             self.instance.is_open = False
             return life_cycle.bound(self.instance.value, self.instance.life.closing)
-        call = self._scheduler.bound(operation.name, **values_of(operation, self._timeline.time()))
-        return functools.partial(self._count_runs, call) if operation == _TICK else call
+        call = self._scheduler.bound(operation.name, **_values_of(operation, self._timeline.time()))
+        return functools.partial(self._tick, call) if operation == _TICK else call
 
-    def _count_runs(self, tick: Callable[[], object]) -> object:
-        """Tick, and return the number of runs in the result, which may be a generator."""
+    def _tick(self, run_due: Callable[[], object]) -> object:
+        async def awaited(result: Awaitable[object]) -> object:
+            return self._summary(await result)
 
-        async def awaited(result: Awaitable[object]) -> int:
-            return len(self._scheduler.names_in(await result))
+        result = run_due()
+        return awaited(result) if inspect.isawaitable(result) else self._summary(result)
 
-        result = tick()
-        return (
-            awaited(result)
-            if inspect.isawaitable(result)
-            else len(self._scheduler.names_in(result))
-        )
+    def _summary(self, result: object) -> object:
+        """Return a tick's result, or the number of runs in it. A generator is run to its end."""
+        result = list(result) if isinstance(result, Iterator) else result
+        return result if self._has_callbacks else len(self._scheduler.names_in(result))

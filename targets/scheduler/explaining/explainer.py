@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
-from fuzzfarm.targets.scheduler.explaining import writing
+from fuzzfarm.targets.scheduler.explaining import races, writing
 from fuzzfarm.targets.scheduler.explaining.reducing import HOURLY, PLAIN_START_S, job_of, reduced
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
@@ -51,6 +52,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     parts, log, error = failed.subject, failed.attempt, failed.error
     if not isinstance(parts, OwnParts):
         return None
+    if isinstance(failed.facts, Race):
+        return races.explain(parts, failed.facts)
     function = Spelling.of(parts.code).function
     if not isinstance(log, Log) or not log.operations:
         return Explanation(function=function)

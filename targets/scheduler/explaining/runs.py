@@ -103,12 +103,13 @@ class RunsWriter:
         is_known, behavior = name in self._callbacks, self._callbacks.get(name)
         self._callbacks[name] = None
         if behavior is not None:
-            return [Step(f"{self._callback(name)}.side_effect = None")]
+            return [Step(f"{self.callback(name)}.side_effect = None")]
         if is_known or not self._parts.calls[method].takes("callback"):
             return []
         return [Step(f"job_{name} = {mock}()")]
 
-    def _callback(self, name: str) -> str:
+    def callback(self, name: str) -> str:
+        """Return the expression for the mock that a job calls."""
         has_listener = self._shape.constructor.takes("listener")
         return f"jobs[{literal(name)}]" if has_listener else f"job_{name}"
 
@@ -147,7 +148,7 @@ class RunsWriter:
     def _behavior(self, operation: Operation) -> list[Step]:
         _, name, behavior = operation.arguments
         self._callbacks[name] = behavior
-        effect = f"{self._callback(name)}.side_effect"
+        effect = f"{self.callback(name)}.side_effect"
         if behavior is Behavior.FAILS:
             return [Step(f'{effect} = RuntimeError("the job fails")')]
         removal = self._calls.method("remove", values_of(operation))
@@ -163,12 +164,12 @@ class RunsWriter:
         assert isinstance(facts, Verdict)
         name, fewest, most, _ = facts
         expected = f"{_words(fewest, most)} of {name!r}"
-        count = f"{self._callback(name)}.call_count"
+        count = f"{self.callback(name)}.call_count"
         check = [f"assert {_within(count, fewest, most)}"]
         if story[-1].name == "look":
             return Ending(f"{expected} by then", Step(count, str(outcome.totals[name])), check)
         if self._shape.has_callbacks:
-            before = [Step(f"{self._callback(name)}.reset_mock()")] if self._may_have_run else []
+            before = [Step(f"{self.callback(name)}.reset_mock()")] if self._may_have_run else []
             before += self.steps(story[-1], outcome)
             return Ending(expected, Step(count, str([*outcome.runs].count(name))), check, before)
         call, runs = self.call(story[-1]), repr([*outcome.runs])

@@ -92,10 +92,12 @@ def run_property(check: Property, subject: object, limit: TimeLimit, receive: Re
         if not receive(TriedCase(use, made, failure)):
             raise _Leave(goes_on=False)
 
-    generated = _settings()(hypothesis.given(load(check.strategy)())(test))
+    given: Any = hypothesis.given(load(check.strategy)())
+    generated = _settings()(given(test))
     with contextlib.suppress(_Leave):
         for seed in itertools.count():
-            hypothesis.seed(seed)(generated)()
+            seeded: Any = hypothesis.seed(seed)(generated)
+            seeded()
 
 
 def _settings() -> Any:

@@ -17,7 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.playing import (
     Raised,
 )
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import Story, is_expression
+from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import is_expression
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
@@ -38,10 +38,13 @@ class Scripting(Protocol):
     def closing(self) -> list[str]:
         """Return the statements that close the instance."""
 
-    def story(
-        self, steps: Sequence[Step], last: Step, check: Sequence[str], *, line: SourceLine | None
-    ) -> Story:
-        """Return the story that makes the instance, and goes on with these steps."""
+    def script(
+        self, steps: Sequence[Step], last: Step, check: Sequence[str], line: SourceLine | None
+    ) -> Script | None:
+        """Return the script that makes the instance and goes on with these steps, if it is short.
+
+        The session ends with `last`, and the test with `check`.
+        """
 
 
 def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None]) -> Explanation:
@@ -133,9 +136,8 @@ class _Writer:
         pauses = (*self._course.stuck, *self._course.switches)
         line = next((pause.line for pause in pauses if pause.line), None)
         *steps, last = self._session()
-        story = self._scripting.story([*self._earlier, *steps], last, (), line=line)
-        session = story.script()
-        test = self._scripting.story(self._earlier, last, self._check(), line=line).script()
+        session = self._scripting.script([*self._earlier, *steps], last, (), line)
+        test = self._scripting.script(self._earlier, last, self._check(), line)
         if session is None or test is None:
             return None
         helpers = snippets.for_tasks() if self._is_asynchronous else snippets.for_threads(self._own)
@@ -268,8 +270,8 @@ class _Writer:
     def _demand(self) -> str:
         race = self._race
         if (position := race.raised_by) is not None:
-            error = literal(_value(race.played.outcomes[position]))
-            return f"results[{self._index(position)}] != {error}"
+            name = literal(_value(race.played.outcomes[position]))
+            return f"results[{self._index(position)}] != {name}"
         terms, columns = [], []
         for position in self._positions:
             term, column = (

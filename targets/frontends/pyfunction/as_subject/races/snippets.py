@@ -17,6 +17,7 @@ PATIENCE_S: Final = 5
 STUCK: Final = "deadlock"
 SECOND_RESULT: Final = "other[0].result()"
 
+_OPCODES: Final = "(lambda: sys._getframe())().f_trace_opcodes = True  # for Python 3.12"
 _OUTCOME: Final = """\
 def outcome(call):
     try:
@@ -45,10 +46,11 @@ def race(first, second, step):
         return pause
 
     def run(index, call, tracer):
-        sys._getframe().f_trace_opcodes = tracer is not None  # for Python 3.12
         sys.settrace(tracer)
         results[index] = outcome(call)
+        sys.settrace(None)
 
+    {opcodes}
     one = threading.Thread(target=run, args=(0, first, pause), daemon=True)
     other = threading.Thread(target=run, args=(1, second, None), daemon=True)
     for thread in (one, other):
@@ -61,7 +63,7 @@ def race(first, second, step):
 def for_threads(modules: Sequence[str]) -> tuple[str, ...]:
     """Return the helpers of a test whose switches are in these modules."""
     names = literal(modules[0] if len(modules) == 1 else tuple(modules))
-    return _OUTCOME, _RACE.format(stuck=STUCK, modules=names, patience=PATIENCE_S)
+    return _OUTCOME, _RACE.format(stuck=STUCK, modules=names, patience=PATIENCE_S, opcodes=_OPCODES)
 
 
 def for_tasks() -> tuple[str, ...]:
@@ -90,6 +92,6 @@ def switching(spot: Spot, second: str) -> list[str]:
     return [
         "other = []",
         "\n".join(["def switch(frame, event, _):", *indented(body)]),
-        *["sys._getframe().f_trace_opcodes = True" for _ in opcodes],
+        *([_OPCODES] if opcodes else []),
         "sys.settrace(switch)",
     ]

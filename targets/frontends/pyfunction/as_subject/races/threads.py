@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dis
+import itertools
 import os
 import queue
 import sys
@@ -18,6 +19,7 @@ from collections.abc import Callable, Sequence
 from types import FrameType
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import held_locks
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import (
     Interleaving,
     Pause,
@@ -69,6 +71,10 @@ def run_freely(calls: tuple[Calls, Calls]) -> None:
         at_once(2, work)
     finally:
         sys.setswitchinterval(usual_s)
+
+
+def _own_frame() -> FrameType:
+    return sys._getframe()
 
 
 class _Caller:
@@ -125,9 +131,9 @@ class Threads:
 
     def run(self, calls: tuple[Calls, Calls]) -> Interleaving:
         """Make the calls, which must not raise, and return when they have ended or are stuck."""
-        # Python 3.12 reports instructions only if some frame has asked for them before `settrace`.
-        sys._getframe().f_trace_opcodes = True
-        sys._getframe().f_trace_opcodes = False
+        # Python 3.12 reports instructions only if a frame has asked for them before `settrace`.
+        # It must be one that has ended, because an untraced thread would crash in it.
+        _own_frame().f_trace_opcodes = True
         self._callers = [_Caller(number, own) for number, own in enumerate(calls)]
         threads = [
             threading.Thread(target=self._work, args=(caller,), daemon=True)
@@ -136,9 +142,12 @@ class Threads:
         try:
             for thread in threads:
                 thread.start()
-            if self._wait_for_end():
-                for thread in threads:
-                    thread.join()
+            if stuck := self._wait_for_end():
+                self._course.stuck = [*map(self._place_of, stuck)]
+                self._is_over = True
+                held_locks.release([*itertools.chain(*map(self._frames_of, stuck))])
+            for thread in threads:
+                thread.join(DEADLOCK_S if stuck else None)
         finally:
             self._is_over = True
             for caller in self._callers:
@@ -148,8 +157,8 @@ class Threads:
         self._course.points = self._callers[0].points
         return self._course
 
-    def _wait_for_end(self) -> bool:
-        """Return True when both threads have ended, or False after a deadlock."""
+    def _wait_for_end(self) -> list[_Caller]:
+        """Wait until both threads have ended. Return those that are in a deadlock instead."""
         waited_s, points = 0.0, -1
         while not all(caller.is_done for caller in self._callers):
             with contextlib.suppress(queue.Empty):
@@ -160,15 +169,18 @@ class Threads:
             is_still = before == points and all(map(self._is_stuck, running))
             waited_s = waited_s + _WATCH_S if is_still else 0
             if waited_s >= DEADLOCK_S:
-                self._course.stuck = [self._place_of(caller) for caller in running]
-                return False
-        return True
+                return running
+        return []
+
+    def _frames_of(self, caller: _Caller) -> list[FrameType]:
+        """Return a thread's frames of the code under test, beginning with the innermost."""
+        innermost = sys._current_frames().get(caller.identifier)
+        stack = traceback.walk_stack(innermost) if innermost else ()
+        return [frame for frame, _ in stack if self._is_own(frame.f_globals.get("__name__"))]
 
     def _place_of(self, caller: _Caller) -> Pause:
-        stack = traceback.walk_stack(sys._current_frames()[caller.identifier])
-        own = (found for found in stack if self._is_own(found[0].f_globals.get("__name__")))
-        line = next((SourceLine.of(*found, Part.WAITS) for found in own), None)
-        return Pause(caller.number, caller.call, line)
+        lines = (SourceLine.of(at, at.f_lineno, Part.WAITS) for at in self._frames_of(caller))
+        return Pause(caller.number, caller.call, next(lines, None))
 
     def _is_stuck(self, caller: _Caller) -> bool:
         if not caller.is_waiting():

@@ -1,0 +1,84 @@
+"""Explains a race in the user's scheduler."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import explaining
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import REOPEN, WAIT, Operations
+from fuzzfarm.targets.scheduler.checks import concurrent
+from fuzzfarm.targets.scheduler.explaining.endings import Ending
+from fuzzfarm.targets.scheduler.explaining.runs import RunsWriter
+from fuzzfarm.targets.scheduler.explaining.writing import StoryWriter
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.toolkit.explanations import Explanation
+from fuzzfarm.targets.toolkit.scripts import Script, Step
+from fuzzfarm.targets.toolkit.source_lines import SourceLine
+
+
+def explain(parts: OwnParts, race: Race) -> Explanation:
+    """Return the two calls of a race, after those that prepare the scheduler."""
+    if parts.has_threads:  # a script's virtual time for threads would also hold up its callers
+        return explaining.explain(race, lambda _operations: None)
+    return explaining.explain(race, lambda operations: _Scripting(parts, operations))
+
+
+class _Scripting:
+    """The writer of a plan's operations, which must be requested in their order."""
+
+    def __init__(self, parts: OwnParts, operations: Operations) -> None:
+        assert parts.shape is not None, "only a scheduler has races"
+        self._parts, self._has_callbacks = parts, parts.shape.has_callbacks
+        now_s, story = concurrent.BEGIN_S, [Operation("create", (concurrent.BEGIN_S,))]
+        for operation in operations:
+            now_s += operation.arguments[0] if operation.name == WAIT else 0
+            story.append(_at(now_s, operation))
+        self._writer = StoryWriter(parts, story)
+        self._waiting = iter(story[1:])
+        assert isinstance(self._writer.subject, RunsWriter), "that is the writer for a scheduler"
+        self._runs = self._writer.subject
+        self._creation = [
+            *map(Step, self._writer.clock.opening),
+            *self._runs.preparation(story[0]),
+            *self._runs.steps(story[0], self._writer.outcomes[0]),
+        ]
+        self._closing = self._runs.call(Operation("close", (now_s,))).splitlines()
+
+    def lines(self, operation: Operation) -> list[str]:
+        step = next(self._waiting)
+        if operation.name == WAIT:
+            return self._writer.clock.advance(step.arguments[0])
+        if operation.name == concurrent.RUNS:
+            settling = ["await asyncio.sleep(0)"] if self._parts.is_asynchronous else []
+            return [*settling, f"{self._runs.callback(concurrent.DUE_JOB)}.call_count"]
+        call = self._runs.call(step)
+        if operation.name == "run_due" and not self._has_callbacks:
+            call = f"len({call})"
+        return [*(line.code for line in self._runs.preparation(step)), *call.splitlines()]
+
+    def closing(self) -> list[str]:
+        return self._closing
+
+    def script(
+        self, steps: Sequence[Step], last: Step, check: Sequence[str], line: SourceLine | None
+    ) -> Script | None:
+        return self._writer.script([*self._creation, *steps], Ending("", last, check), line=line)
+
+
+def _at(now_s: float, operation: Operation) -> Operation:
+    """Return an operation of a plan as one of a story."""
+    name, arguments = operation
+    if name in (WAIT, concurrent.RUNS):
+        return Operation("look", (now_s,))
+    timing: tuple[object, ...] = ()
+    if name == REOPEN:
+        timing = (True,)
+    elif name == "add":
+        timing = (concurrent.EXPRESSIONS[arguments[0]], "UTC")
+    elif name == "add_interval":
+        timing = (concurrent.DELAYS_S[arguments[0]],)
+    elif name == "add_once":
+        timing = (concurrent.DELAYS_S[arguments[0]], "UTC")
+    return Operation(name, (now_s, *arguments, *timing))
