@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import functools
 import inspect
-from collections.abc import AsyncIterable, Callable, Sequence
+from collections.abc import AsyncIterable, Callable, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use
@@ -33,7 +33,7 @@ class Observation:
     use: ClockUse
     kept: int
     """The number of the written keys that it still has, if the story counts them."""
-    for_missing: dict[str, Sequence[Call]]
+    for_missing: Mapping[str, Sequence[Call]]
     """The calls of `get`, `pop` and `ttl` for a key that was never written."""
     awaited: set[object]
     """The functions that have returned an awaitable, which a decorator may hide."""

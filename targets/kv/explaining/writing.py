@@ -30,7 +30,8 @@ class Writer:
 
     def write(self) -> tuple[str, Script | None]:
         """Return the right outcome in words, and the script."""
-        last, imports = self._operations[-1], []
+        last = self._operations[-1]
+        imports: list[str] = []
         *before, call = self._last_lines()
         if not isinstance(self._error, Violation):
             may_reject = last.name == "incr" or is_unusual(last)

@@ -14,7 +14,7 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, life_cycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, life_cycle, uncalled_methods
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
@@ -55,7 +55,6 @@ _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
 _REAL_WAIT_S: Final = 1.2
 _KEYS_IN_A_CASE: Final = 3
-_MOST_NAMED: Final = 15
 
 
 @adapter("kv", SHAPES, imported)
@@ -182,11 +181,7 @@ def _name_uncalled_methods(shape: Shape, store: object, *, is_private: bool) -> 
             names = ", ".join(dict.fromkeys(unsafe))
             remarks.leave_out(f"{names} (a new store is not empty, or shares its data)")
         called.update(unsafe)
-    if uncalled := method_names.uncalled(store, called):
-        names = ", ".join(uncalled[:_MOST_NAMED])
-        if len(uncalled) > _MOST_NAMED:
-            names += f" and {len(uncalled) - _MOST_NAMED} more"
-        remarks.unchecked(f"the methods never called: {names}", 'methods = { OPERATION = "NAME" }')
+    uncalled_methods.report(type(store), called)
 
 
 def _factory(code: Code) -> functools.partial[object]:

@@ -15,6 +15,8 @@ from fuzzfarm.targets.kv.interface import LISTINGS, REJECTED, Implementation
 
 SMALL_MEMORY: Final = 2048
 """A limit that the machine's few keys stay far below, unless the store miscounts them."""
+_WRITES: Final = ("set", "set_unusual", "set_many", "add", "incr", "expire")
+_REMOVALS: Final = ("delete", "pop", "clear")
 
 
 def _features(subject: Implementation) -> Iterator[Trial]:
@@ -24,18 +26,7 @@ def _features(subject: Implementation) -> Iterator[Trial]:
             steps = ("outlive", "length", "iterate")
             yield Trial("exact-length", True, ("machine",), steps=steps)
     if subject.takes_path:
-        steps = (
-            "set",
-            "set_unusual",
-            "set_many",
-            "add",
-            "incr",
-            "expire",
-            "delete",
-            "pop",
-            "clear",
-        )
-        yield Trial("persistent", True, ("machine",), steps=(*steps, "reopen"))
+        yield Trial("persistent", True, ("machine",), steps=(*_WRITES, *_REMOVALS, "reopen"))
     if subject.takes_memory_limit:
         yield Trial("max-memory", SMALL_MEMORY, ("machine",))
     # A capacity below the number of the machine's keys would excuse their loss.

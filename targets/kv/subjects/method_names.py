@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import inspect
-import sys
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
@@ -131,15 +130,3 @@ def takes_any_number(method: Callable[..., object]) -> bool:
     except (TypeError, ValueError):  # a compiled method may have no signature
         return False
     return any(first.kind is first.VAR_POSITIONAL for first in parameters[:1])
-
-
-def uncalled(store: object, called: Collection[str]) -> list[str]:
-    """Return the other public methods of a store, except those of the standard library."""
-    names = {
-        name
-        for kind in type(store).__mro__
-        if kind.__module__.partition(".")[0] not in sys.stdlib_module_names
-        for name, member in vars(kind).items()
-        if inspect.isfunction(member) and not name.startswith("_")
-    }
-    return sorted(names.difference(called))

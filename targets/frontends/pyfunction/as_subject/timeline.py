@@ -190,8 +190,8 @@ class _ThreadClock:
     def announce(self, deadline_s: float) -> None:
         world, threads = self._timeline._world, self._timeline._threads
         if world is not None and threads is not None:
-            loop = world.loop
-            loop.call_soon_threadsafe(loop.call_at, deadline_s, threads.run_until, deadline_s)
+            wake = functools.partial(threads.run_until, deadline_s)
+            world.loop.call_soon_threadsafe(lambda: world.loop.call_at(deadline_s, wake))
 
 
 @functools.cache

@@ -11,7 +11,6 @@ import contextlib
 import dis
 import itertools
 import os
-import queue
 import sys
 import threading
 import traceback
@@ -77,6 +76,25 @@ def _own_frame() -> FrameType:
     return sys._getframe()
 
 
+class _Signal:
+    """A wake-up call for one thread.
+
+    `Event.wait` may run in virtual time, and `SimpleQueue.get` waits forever in Python 3.11 if its
+    thread is preempted for longer than the timeout.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._lock.acquire()
+
+    def send(self) -> None:
+        with contextlib.suppress(RuntimeError):  # the last signal has not been received yet
+            self._lock.release()
+
+    def wait(self, timeout_s: float) -> bool:
+        return self._lock.acquire(timeout=timeout_s)
+
+
 class _Caller:
     """The state of one thread."""
 
@@ -84,7 +102,7 @@ class _Caller:
         self.number, self.calls = number, calls
         self.call = 0
         self.points = 0
-        self.gate: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self.gate = _Signal()
         self.status_file: int | None = None
         self.identifier = 0
         self.has_begun = number == 0
@@ -125,7 +143,7 @@ class Threads:
         self._turn = 0
         self._is_over = False
         self._callers: list[_Caller] = []
-        self._ended: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._ended = _Signal()
         self._has_workers = has_workers
         self._course = Interleaving()
 
@@ -161,8 +179,7 @@ class Threads:
         """Wait until both threads have ended. Return those that are in a deadlock instead."""
         waited_s, points = 0.0, -1
         while not all(caller.is_done for caller in self._callers):
-            with contextlib.suppress(queue.Empty):
-                self._ended.get(timeout=_WATCH_S)
+            if self._ended.wait(_WATCH_S):
                 continue
             running = [each for each in self._callers if each.has_begun and not each.is_done]
             before, points = points, sum(caller.points for caller in self._callers)
@@ -203,7 +220,7 @@ class Threads:
         finally:
             caller.is_done = True
             self._give_turn(self._callers[1 - caller.number])
-            self._ended.put(None)
+            self._ended.send()
 
     def _traced(self, caller: _Caller, call: Callable[[], None]) -> None:
         has_returned = False
@@ -277,18 +294,18 @@ class Threads:
     def _give_turn(self, caller: _Caller) -> None:
         self._turn, self._in_turn = caller.number, 0
         caller.has_begun = True
-        caller.gate.put(None)
+        caller.gate.send()
 
     def _wait_for_turn(self, caller: _Caller) -> None:
         other = self._callers[1 - caller.number]
         caller.is_blocked = False
         while self._turn != caller.number and not other.is_done and not self._is_over:
-            try:
-                caller.gate.get(timeout=_POLL_S if caller.has_begun else _WATCH_S)
-            except queue.Empty:
-                # The second thread begins only at a chosen switch, or after the first one.
-                if caller.has_begun and self._is_stuck(other) and self._turn != caller.number:
-                    other.is_blocked, self._turn = True, caller.number
+            is_woken = caller.gate.wait(_POLL_S if caller.has_begun else _WATCH_S)
+            # The second thread begins only at a chosen switch, or after the first one.
+            may_take_turn = caller.has_begun and not is_woken
+            if may_take_turn and self._is_stuck(other) and self._turn != caller.number:
+                other.is_blocked = True
+                self._turn = caller.number
             caller.is_blocked = False
         if self._is_over:
             # The exception ends the tracing, and Python 3.12 crashes if a frame still expects it.
