@@ -44,6 +44,10 @@ def lines(items: Sequence[Selected], verb: str = "tested") -> list[str]:
     listed = " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
     if OWN in owners:
         return [f"{verb} {listed}"]
+    # A file that imports a package may be an adapter, or the user's own code that builds on it.
+    files = dict.fromkeys(item.subject.instrument[0] for item in kits if _is_in_own_file(item))
+    if files:
+        return [f"{verb} {listed}, through your {' and '.join(files)}"]
     targets = {item.found.name: item.found for item in kits}
     return [f"{verb} {listed}, but none of your code", *_next_steps(list(targets.values()))]
 
@@ -66,6 +70,11 @@ def _is_kit(item: Selected) -> bool:
     is_front_end = found.module.startswith(f"{FRONTENDS}.")
     is_suite = item.check.needs_full_name and not item.subject.instrument  # it tests the project
     return found.built_in and not (is_front_end or is_suite or found.target.on_purpose)
+
+
+def _is_in_own_file(item: Selected) -> bool:
+    subject = item.subject
+    return bool(subject.of_target) and not subject.package and len(subject.instrument) > 1
 
 
 def _owner(item: Selected, inventory: Inventory) -> str:

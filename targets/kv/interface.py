@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
@@ -67,12 +67,25 @@ class Trait(enum.StrEnum):
     """`expire` returns whether the key existed."""
     ADD_RESULT = "add-result"
     """`add` reports whether it has written the key."""
+    COMPLETE_SWEEP = "complete-sweep"
+    """After `sweep`, the length and the iteration leave out expired keys."""
+    ALIASES = "aliases"
+    """Its second methods for an operation, such as `store[key]` and `has`, mean the same."""
     LONG_VALUES = "long-values"
     """It holds a few of the longest values without evicting one."""
     NEW_COUNTERS = "new-counters"
     """`incr` counts from 0 for a missing key."""
     LASTING_KEYS = "lasting-keys"
     """A key without a time to live does not expire."""
+
+
+class Aliases(enum.Enum):
+    """The operations for which a test case calls a store's second method."""
+
+    NONE = enum.auto()
+    SET = enum.auto()
+    """`store[key] = value` is separate, because the others need keys that have a time to live."""
+    OTHERS = enum.auto()
 
 
 RESULT_TRAITS: Final = {
@@ -88,6 +101,8 @@ class Features:
 
     capacity: int = feature(0)
     """The number of keys that the store holds before it evicts or rejects one."""
+    evicts: str = feature("any", ("lru", "fifo"))
+    """The key that a full store evicts: the least recently used one, or the oldest one."""
     max_memory: int = feature(0)
     """The bytes that the store is given as its limit, through a parameter such as `max_memory`."""
     lifetime: float = feature(0.0)
@@ -178,3 +193,14 @@ class Implementation:
     """Whether `incr` must count from 0 for a missing key, and not reject it."""
     takes_memory_limit: bool = False
     is_asynchronous: bool = False
+    sweeps_completely: bool = False
+    has_timers: bool = False
+    """Whether it has threads that wait for a time."""
+    runs_timers: bool = False
+    """Whether those waits take virtual time."""
+    aliases: Mapping[Aliases, Implementation] = dataclasses.field(default_factory=dict)
+    """The same store, called through its second methods."""
+
+    def timeline(self, kind: type[Timeline] = Timeline) -> Timeline:
+        """Return the virtual time for one test case."""
+        return kind(is_asynchronous=self.is_asynchronous, has_threads=self.runs_timers)

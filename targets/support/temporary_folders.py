@@ -13,6 +13,7 @@ import fcntl
 import os
 import pathlib
 import re
+import shutil
 import stat
 import tempfile
 import time
@@ -25,6 +26,10 @@ from fuzzfarm.targets.support.removal import remove_tree
 PREFIX: Final = "fuzzfarm-"
 """The prefix of the farm's folders in the system's temporary folder."""
 LOCK: Final = ".lock"
+MEMORY: Final = pathlib.Path("/dev/shm")
+"""The file system on which creating and syncing a file is cheap."""
+_LEAST_FREE_BYTES: Final = 1 << 30
+"""The room that it must have. In a container, it may be too small for a store's files."""
 NEW_S: Final = 60.0
 """The age in seconds below which an earlier release may not have locked its folder yet."""
 _EARLIER: Final = re.compile(
@@ -33,20 +38,25 @@ _EARLIER: Final = re.compile(
 """The pattern for the folders of earlier releases, whose lock files are empty."""
 
 
-def own_folder(prefix: str) -> pathlib.Path:
+def own_folder(prefix: str, *, in_memory: bool = False) -> pathlib.Path:
     """Return a new temporary folder, named `prefix` and eight characters.
 
     It is removed when this process ends. After a kill, it is removed by the next process that asks
     for a folder with this prefix, or by `sweep`. Raise MissingError when no folder can be made.
+    With `in_memory`, the folder is in `MEMORY` if that has room.
     """
     try:
-        folder, _ = _make(prefix, None)
+        folder, _ = _make(prefix, MEMORY if in_memory and _has_memory() else None)
     except OSError as error:
         raise MissingError(
             f"cannot create a temporary folder: {error.strerror}; set TMPDIR to a writable folder"
         ) from error
     atexit.register(_remove_own, folder, os.getpid())
     return folder
+
+
+def _has_memory() -> bool:
+    return os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free >= _LEAST_FREE_BYTES
 
 
 @contextlib.contextmanager
@@ -66,9 +76,11 @@ def temporary_folder(prefix: str, parent: pathlib.Path | None = None) -> Iterato
 
 
 def sweep(prefix: str = PREFIX, parent: pathlib.Path | None = None) -> None:
-    """Remove the folders that `abandoned` finds."""
+    """Remove the folders that `abandoned` finds. Without a `parent`, that includes `MEMORY`."""
     for folder in abandoned(prefix, parent):
         remove(folder)
+    if parent is None:
+        sweep(prefix, MEMORY)
 
 
 def abandoned(prefix: str = PREFIX, parent: pathlib.Path | None = None) -> Iterator[pathlib.Path]:

@@ -184,6 +184,8 @@ class CaseSearch:
             return ""
         if not explorer.valid:
             return "nothing was tested, because assume() or filter() rejected every test case"
+        if explorer.case.former is not None:
+            return self.remark  # a revised machine disables the rules that its subject lacks
         seen = explorer.pool.has_seen
         idle = sorted(rule for rule in explorer.case.rules if not seen(("step", rule)))
         return f"rules that never ran: {', '.join(idle)}" if idle else self.remark

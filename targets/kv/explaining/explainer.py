@@ -6,16 +6,16 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreLog, is_filling
 from fuzzfarm.targets.kv.explaining import races
 from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
-from fuzzfarm.targets.kv.explaining.reducing import reduced
+from fuzzfarm.targets.kv.explaining.reducing import fails_alike, reduced
 from fuzzfarm.targets.kv.explaining.writing import Writer
 from fuzzfarm.targets.kv.interface import LISTINGS
 from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
@@ -56,8 +56,11 @@ def explain(failed: FailedCase) -> Explanation | None:
     if isinstance(failed.facts, Race):
         return races.explain(subject, failed.facts)
     function = Spelling.of(subject.shape.code).function
-    if not isinstance(log, Log) or not log.operations:
+    if not isinstance(log, StoreLog) or not log.operations:
         return Explanation(function=function)
+    if log.subject is not subject and not fails_alike(subject, log.operations, error):
+        assert isinstance(log.subject, OwnStore), "it is a variant of the subject"
+        subject = log.subject
     if can_replay(error):
         story, error = reduced(subject, log.operations, error)
     else:

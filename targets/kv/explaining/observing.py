@@ -59,7 +59,7 @@ def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
     shape, awaited = subject.shape, set[object]()
     with (
         clock_use.observing(shape.code) as (use, timeline_type),
-        _noting_awaits(timeline_type, awaited)(is_asynchronous=subject.is_asynchronous) as timeline,
+        subject.timeline(_noting_awaits(timeline_type, awaited)) as timeline,
     ):
         store = shape.calls(timeline)
         first = store.store

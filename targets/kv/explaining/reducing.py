@@ -13,9 +13,9 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Operation,
     Reduction,
+    can_replay,
     replaced,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps, is_filling
 from fuzzfarm.targets.kv.explaining.loops import Loop, folded, keys_of, renamed, unfolded
@@ -49,6 +49,17 @@ def reduced(
     return story, errors[tuple(story)]
 
 
+def fails_alike(
+    subject: Implementation, operations: Sequence[Operation], error: BaseException
+) -> bool:
+    """Return whether operations that have failed on a variant of the subject also fail on it."""
+    if not can_replay(error):
+        return False
+    forget(subject, operations)
+    _, raised = _played(subject, operations)
+    return raised is not None and same_failure.is_same(raised, error)
+
+
 def _cost(story: Sequence[Loop]) -> int:
     return _OPENING + sum(loop.rounds * len(loop.body) for loop in story)
 
@@ -76,7 +87,7 @@ def forget(subject: Implementation, operations: Sequence[Operation]) -> None:
         return
     keys = dict.fromkeys(key for operation in operations for key in keys_of(operation))
     # An error in deleting or closing may be the bug itself.
-    with contextlib.suppress(Exception), Timeline(is_asynchronous=subject.is_asynchronous) as time:
+    with contextlib.suppress(Exception), subject.timeline() as time:
         store = subject.open(time)
         for key in keys:
             with contextlib.suppress(Exception):

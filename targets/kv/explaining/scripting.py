@@ -55,7 +55,8 @@ class StoreScript:
         given = [*self._shape.make.args, *self._shape.make.keywords.values()]
         self._is_given_clock = any(map(callable, given))
         use = seen.use
-        self._sleeps = use.has_other_clock and not (use.parameters or self._is_given_clock)
+        has_hidden_clock = use.has_other_clock and not (use.parameters or self._is_given_clock)
+        self._sleeps = has_hidden_clock or subject.runs_timers
         self._is_timed = bool(self._waited_s) or names[-1:] == ["ttl"]
         self._has_virtual_loop = subject.is_asynchronous and self._is_timed and not self._sleeps
         self.clock, self.variables = self._fake_clock()

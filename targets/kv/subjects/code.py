@@ -11,8 +11,8 @@ import dataclasses
 import functools
 import inspect
 import time
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, life_cycle, uncalled_methods
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
@@ -25,15 +25,17 @@ from fuzzfarm.targets.kv.interface import (
     OF_WHOLE_STORE,
     REJECTED,
     RESULT_TRAITS,
+    Aliases,
     Features,
     Implementation,
     Trait,
 )
-from fuzzfarm.targets.kv.subjects import method_names
+from fuzzfarm.targets.kv.subjects import aliases, method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.method_samples import TIME_TO_LIVE, MethodSamples
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape
+from fuzzfarm.targets.kv.subjects.thread_samples import Timers, timers_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
@@ -67,39 +69,76 @@ def adapt(sampler: Sampler) -> Implementation:
         raise MisfitError("it declares max-memory, but has no parameter such as `max_memory`")
     with Timeline(is_asynchronous=True) as timeline:
         samples = _basic_samples(sampler, timeline, features)
+        with contextlib.suppress(Exception):  # this is a crash, which the machine will find
+            samples.calls.delete("sample")
+        samples.close()
+    is_awaited = _is_asynchronous(samples.calls)
+    timers = timers_of(samples.calls.shape, features, is_asynchronous=is_awaited)
+    with Timeline(is_asynchronous=True, has_threads=timers is Timers.NEEDED) as timeline:
+        samples.calls = samples.calls.shape.calls(timeline)
         try:
             _learn_expiry_and_counters(sampler, samples, features)
             is_private = samples.is_private()
             _learn_further_operations(sampler, samples, features, is_private=is_private)
+            sweeps_completely = samples.sweeps_completely(features)
             longest = _longest(sampler, samples, features)
+            second_methods = aliases.learn(sampler, samples.calls)
         finally:
-            with contextlib.suppress(Exception):  # this is a crash, which the machine will find
-                samples.calls.instance.close()
+            samples.close()
     shape, store = samples.calls.shape, samples.calls.store
-    _name_uncalled_methods(shape, store, is_private=is_private)
-    functions = (code.function, *(getattr(store, name) for name in shape.methods.values()))
-    is_awaited = any(
-        inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
-        for function in functions
-    )
-    return OwnStore(
-        shape=shape,
-        returned=shape.returned,
-        fitted_key=shape.fitted_key,
-        fitted_value=shape.fitted_value,
-        open=shape.open,
-        spelled=shape.spelled,
+    if "set" in shape.reporting and (features.capacity or longest < LONGEST):
+        second_methods.pop("set", None)  # an operator cannot return False for a full store
+    _name_uncalled_methods(shape, store, second_methods.values(), is_private=is_private)
+    subject = OwnStore(
+        **_fields_of(shape),
         operations=frozenset(shape.methods),
-        timed=shape.timed,
         former_operations=frozenset(method_names.basic_methods(store, {})) & {*shape.methods},
         is_private=is_private,
         longest=longest,
         takes_path=life_cycle.takes_path(shape.make),
         features=features,
-        sets_expiry=shape.sets_expiry,
         starts_counters=shape.starts_counters,
         takes_memory_limit=takes_memory_limit,
-        is_asynchronous=is_awaited or shape.life.is_asynchronous,
+        is_asynchronous=_is_asynchronous(samples.calls),
+        sweeps_completely=sweeps_completely,
+        has_timers=timers is not Timers.NONE,
+        runs_timers=timers is Timers.NEEDED,
+    )
+    return _with_aliases(subject, second_methods)
+
+
+def _fields_of(shape: Shape) -> dict[str, Any]:
+    """Return the fields of a subject that depend on the methods which it calls."""
+    return {
+        "shape": shape,
+        "returned": shape.returned,
+        "fitted_key": shape.fitted_key,
+        "fitted_value": shape.fitted_value,
+        "open": shape.open,
+        "spelled": shape.spelled,
+        "timed": shape.timed,
+        "sets_expiry": shape.sets_expiry,
+    }
+
+
+def _with_aliases(subject: OwnStore, second_methods: Mapping[str, str]) -> OwnStore:
+    groups: dict[Aliases, dict[str, str]] = {}
+    for operation, name in second_methods.items():
+        group = Aliases.SET if operation == "set" else Aliases.OTHERS
+        groups.setdefault(group, {})[operation] = name
+    variants = {
+        group: dataclasses.replace(subject, **_fields_of(aliases.applied(subject.shape, methods)))
+        for group, methods in groups.items()
+    }
+    return dataclasses.replace(subject, aliases=variants)
+
+
+def _is_asynchronous(calls: Calls) -> bool:
+    shape = calls.shape
+    methods = (getattr(calls.store, name) for name in shape.methods.values())
+    return shape.life.is_asynchronous or any(
+        inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+        for function in (shape.code.function, *methods)
     )
 
 
@@ -167,8 +206,10 @@ def _longest(sampler: Sampler, samples: MethodSamples, features: Features) -> in
     return longest
 
 
-def _name_uncalled_methods(shape: Shape, store: object, *, is_private: bool) -> None:
-    called = {*shape.methods.values(), shape.life.opening, shape.life.closing}
+def _name_uncalled_methods(
+    shape: Shape, store: object, second_methods: Iterable[str], *, is_private: bool
+) -> None:
+    called = {*shape.methods.values(), *second_methods, shape.life.opening, shape.life.closing}
     if not is_private:
         declared = method_names.declared_in(shape.code.methods, store)
         unsafe = [
@@ -309,22 +350,22 @@ def _require_lasting_keys(sampler: Sampler, calls: Calls) -> None:
 
 
 def _require_virtual_time(calls: Calls) -> None:
-    """Raise FarmError if keys expire by a real clock, such as a server's or a thread's."""
+    """Raise FarmError if keys expire by a real clock, such as a server's."""
+    if not calls.shape.sets_deadlines:
+        return
     try:
-        calls.set("sample", "value", 1 if calls.shape.sets_expiry else None)
-        if not calls.shape.sets_expiry:
-            calls.expire("sample", 1)
+        calls.set_briefly("sample", "value")
         calls.timeline.wait(100)
         is_real = calls.get("sample") is not None
         if is_real:
             time.sleep(_REAL_WAIT_S)
             is_real = calls.get("sample") is None
         calls.delete("sample")
-    except Exception:  # the store has no expiry, or a crash that the machine will find
+    except Exception:  # this is a crash, which the machine will find
         return
     if is_real:
         raise FarmError(
             f"the keys of {calls.shape.code.name} expire by a clock that cannot be replaced, such "
-            "as that of a server or a thread: test it with "
+            "as that of a server: test it with "
             "fuzzfarm.targets.kv.subjects.python_client"
         )

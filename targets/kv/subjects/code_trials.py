@@ -7,7 +7,6 @@ import json
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
 from fuzzfarm.targets.kv.checks.machine.in_process import MOST_FILLED
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
@@ -16,6 +15,7 @@ from fuzzfarm.targets.kv.interface import LISTINGS, REJECTED, Implementation
 SMALL_MEMORY: Final = 2048
 """A limit that the machine's few keys stay far below, unless the store miscounts them."""
 _WRITES: Final = ("set", "set_unusual", "set_many", "add", "incr", "expire")
+_FILLING: Final = ("set", "get", "delete", "outlive", "fill")
 _REMOVALS: Final = ("delete", "pop", "clear")
 
 
@@ -29,9 +29,14 @@ def _features(subject: Implementation) -> Iterator[Trial]:
         yield Trial("persistent", True, ("machine",), steps=(*_WRITES, *_REMOVALS, "reopen"))
     if subject.takes_memory_limit:
         yield Trial("max-memory", SMALL_MEMORY, ("machine",))
+    capacity = subject.features.capacity
     # A capacity below the number of the machine's keys would excuse their loss.
-    if not subject.features.capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
-        yield Trial("capacity", kept, ("machine",))
+    if not capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
+        capacity = kept
+        yield Trial("capacity", kept, ("machine",), steps=_FILLING)
+    if 0 < capacity <= MOST_FILLED:
+        for policy in ("lru", "fifo"):
+            yield Trial("evicts", policy, ("machine",), steps=("set", "get", "renew_and_fill"))
     yield Trial("concurrent", True, ("concurrent",))
 
 
@@ -41,7 +46,7 @@ def _keys_kept(subject: Implementation) -> int:
     A store that rejects keys may count their bytes, so that their number is no constant.
     """
     keys = [f"k{number}" for number in range(MOST_FILLED + 1)]
-    with Timeline(is_asynchronous=subject.is_asynchronous) as timeline:
+    with subject.timeline() as timeline:
         store = subject.open(timeline)
         results = [store.set(key, "x", None) for key in keys]
         kept = sum(store.get(key) is not None for key in keys)
@@ -58,7 +63,7 @@ def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator
 
 def _send(subject: Implementation, write: bytes) -> None:
     key, value, ttl = json.loads(write)
-    with Timeline(is_asynchronous=subject.is_asynchronous) as timeline:
+    with subject.timeline() as timeline:
         store = subject.open(timeline)
         store.set(key, value, ttl)
         store.delete(key)

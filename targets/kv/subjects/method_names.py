@@ -28,7 +28,9 @@ USUAL: Final = {
     "expire": Usual(("key", "seconds"), ("expire",), ("touch", "set_ttl", "set_expiry")),
     "ttl": Usual(("key",), ("ttl", "get_ttl"), ("get_expire", "time_to_live", "expires_in")),
     "incr": Usual(("key", "by"), ("incr", "increment"), ("inc", "incrby", "incr_by", "add")),
-    "add": Usual(("key", "value"), ("setnx", "set_if_absent", "put_if_absent"), ("add",)),
+    "add": Usual(
+        ("key", "value"), ("setnx", "set_if_absent", "put_if_absent"), ("add", "setdefault")
+    ),
     "contains": Usual(("key",), ("__contains__", "has_key", "has", "exists", "contains")),
     "pop": Usual(("key",), ("pop", "getdel"), ("take",)),
     "length": Usual((), ("__len__",), ("size", "count", "length", "dbsize", "get_keys_count")),

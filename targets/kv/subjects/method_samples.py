@@ -15,7 +15,14 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
-from fuzzfarm.targets.kv.interface import LONGEST, OF_WHOLE_STORE, REJECTED, Trait
+from fuzzfarm.targets.kv.interface import (
+    LISTINGS,
+    LONGEST,
+    OF_WHOLE_STORE,
+    REJECTED,
+    Features,
+    Trait,
+)
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.shape import WRITES, Calls, Shape, report_of
@@ -37,10 +44,14 @@ class MethodSamples:
         self.calls = calls
         self._sampler, self._declared = sampler, declared
 
-    def renew(self) -> None:
-        """Replace the store with a new one."""
+    def close(self) -> None:
+        """Close the store."""
         with contextlib.suppress(Exception):  # this is a crash, which the machine will find
             self.calls.instance.close()
+
+    def renew(self) -> None:
+        """Replace the store with a new one."""
+        self.close()
         self.calls = self.calls.shape.calls(self.calls.timeline)
 
     def adopt(self, operation: str) -> None:
@@ -112,6 +123,22 @@ class MethodSamples:
                     if dataclasses.replace(self.calls, shape=shape).raw(operation):
                         return True
         return False
+
+    def sweeps_completely(self, features: Features) -> bool:
+        """Return whether a sweep must remove expired keys from the length and the iteration."""
+        calls = self.calls
+        counts = [name for name in ("length", *LISTINGS) if name in calls.shape.methods]
+        if "sweep" not in calls.shape.methods or not counts:
+            return False
+        is_observed = False
+        with contextlib.suppress(Exception):  # this is a crash, which the machine will find
+            calls.set_briefly(*_PAIRS[0])
+            seconds = 1 if calls.shape.sets_deadlines else features.lifetime
+            calls.timeline.wait(seconds + max(features.precision, 1))
+            calls.sweep()
+            is_observed = not any(map(calls.raw, counts))
+        _forget(calls)
+        return self._sampler.owes(Trait.COMPLETE_SWEEP, is_observed=is_observed)
 
     def longest(self, count: int) -> int:
         """Return the size of the entries of which the store holds `count` with room to spare."""

@@ -82,6 +82,11 @@ class Shape:
         """Whether `set` takes a time to live."""
         return self.bindings["set"].takes("ttl")
 
+    @property
+    def sets_deadlines(self) -> bool:
+        """Whether a key can be given a time to live in some way."""
+        return self.sets_expiry or "expire" in self.methods
+
     def fitted_key(self, text: str) -> str:
         """Return the model's key for any text."""
         return _as_bytes(text) if self.key_type is bytes else text
@@ -226,6 +231,12 @@ class Calls:
             self.shape.code.note_rejection((key, value, ttl), "a rejected write")
             return REJECTED
         return result
+
+    def set_briefly(self, key: str, value: str) -> None:
+        """Write a key that expires after a second, if the store offers that."""
+        self.set(key, value, 1 if self.shape.sets_expiry else None)
+        if not self.shape.sets_expiry and "expire" in self.shape.methods:
+            self.expire(key, 1)
 
     def add(self, key: str, value: str, ttl: float | None) -> object:
         """Write a key that is missing. Return whether that was done, or UNKNOWN or REJECTED."""

@@ -106,7 +106,12 @@ class Timeline:
     @property
     def timer_count(self) -> int:
         """The number of timers so far, which measures the work that waiting has caused."""
-        return self._loop_timers + (0 if self._threads is None else self._threads.wakeups)
+        return self._loop_timers + self.thread_wakeups
+
+    @property
+    def thread_wakeups(self) -> int:
+        """The number of deadlines that threads have reached."""
+        return 0 if self._threads is None else self._threads.wakeups
 
     @property
     def has_started_threads(self) -> bool:
@@ -137,6 +142,10 @@ class Timeline:
                 self._waited_s += seconds
         if self._threads is not None:
             self._threads.raise_error()
+
+    def skip(self, seconds: float) -> None:
+        """Advance the clock without running a timer, as if the process had been suspended."""
+        _ThreadClock(self).jump_to(self.elapsed_s + seconds)
 
     @contextlib.contextmanager
     def _calling(self) -> Iterator[None]:
@@ -197,7 +206,7 @@ class _ThreadClock:
 @functools.cache
 def _scratch(_process: int) -> pathlib.Path:
     """Return the folder for this process's subjects. It is removed even after a kill."""
-    return own_folder("fuzzfarm-subject-")
+    return own_folder("fuzzfarm-subject-", in_memory=True)
 
 
 def imported(record: Mapping[str, Any]) -> Code:

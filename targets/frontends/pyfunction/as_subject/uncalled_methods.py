@@ -27,4 +27,4 @@ def report(kind: type, called: Collection[str]) -> None:
     names = ", ".join(uncalled[:_MOST_NAMED])
     if len(uncalled) > _MOST_NAMED:
         names += f" and {len(uncalled) - _MOST_NAMED} more"
-    remarks.unchecked(f"the methods never called: {names}", 'methods = { OPERATION = "NAME" }')
+    remarks.unchecked(f"the methods never called: {names}", 'methods.OPERATION = "NAME"')

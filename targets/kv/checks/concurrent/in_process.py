@@ -92,7 +92,7 @@ def contest_of(subject: OwnStore) -> Contest:
     return Contest(
         code=subject.shape.code,
         is_asynchronous=subject.is_asynchronous,
-        timeline=functools.partial(Timeline, is_asynchronous=subject.is_asynchronous),
+        timeline=subject.timeline,
         open=functools.partial(_opened, subject),
         compared=_COMPARED,
         spelled=lambda operation: subject.spelled(operation.name, *operation.arguments),

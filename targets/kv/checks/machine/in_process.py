@@ -6,8 +6,10 @@ therefore disabled and not removed, and a new rule needs a new revision of the m
 
 from __future__ import annotations
 
+import dataclasses
+import functools
 from collections.abc import Callable, Sequence
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
@@ -23,7 +25,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_data import (
 )
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
-from fuzzfarm.targets.kv.interface import LISTINGS, LONGEST, Implementation
+from fuzzfarm.targets.kv.interface import LISTINGS, LONGEST, Aliases, Implementation
 from fuzzfarm.targets.toolkit import costs, revisions
 
 ROUNDS: Final = 200
@@ -32,7 +34,7 @@ ROUNDS_OF_LONG: Final = 20
 """The number of the longest entries that exceeds the limit of a store which has shown one."""
 MOST_FILLED: Final = 2000
 _LOTS: Final = 32
-"""Each test case draws one of these lots, which decides on the rules that make many calls."""
+"""Each test case draws one of these lots, which enables the costly rules and a store's timers."""
 _CHOICES_IN_A_STEP: Final = 4
 _KEYS: Final = st.sampled_from(KEYS)
 _VALUES: Final = st.sampled_from(VALUES)
@@ -40,6 +42,7 @@ _SECONDS: Final = st.sampled_from(SECONDS)
 _TTL: Final = st.none() | _SECONDS
 _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
+_ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
 _BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
@@ -58,16 +61,21 @@ _NEEDS_EXPIRY: Final = precondition(lambda self: _expires(self.subject, self.sub
 class _FirstRules(RuleBasedStateMachine):
     """The rules that both revisions have. Each `key` stands for one of the test case's keys."""
 
-    subject: ClassVar[Implementation]
+    subject: Implementation
 
     def __init__(self) -> None:
         super().__init__()
-        self.steps = StoreSteps(self.subject)
         self._has_repeated = self._has_filled = False
+
+    @functools.cached_property
+    def steps(self) -> StoreSteps:
+        """The test case's store, which the first step opens."""
+        return StoreSteps(self.subject)
 
     def teardown(self) -> None:
         """Make the last reads, and close the store."""
-        self.steps.finish()
+        if "steps" in vars(self):
+            self.steps.finish()
 
     def _key(self, key: str) -> str:
         return self.steps.used_keys[KEYS.index(key)]
@@ -165,10 +173,14 @@ class StoreMachine(_FirstRules):
 
     @initialize(data=st.data())
     def begin(self, data: st.DataObject) -> None:
-        """Choose the keys of this test case, and whether it may make many calls."""
+        """Open the store, after choosing the keys, the methods and the lot of this test case."""
         revisions.mark(data)
         keys: Sequence[str] = data.draw(ANY_KEYS)
         self._lot = data.draw(st.sampled_from(range(_LOTS)))
+        self.subject = self.subject.aliases.get(data.draw(_ALIASES), self.subject)
+        if self.subject.has_timers and self._lot % 2:
+            self.subject = dataclasses.replace(self.subject, runs_timers=True)
+        self.steps = StoreSteps(self.subject)
         if keys != KEYS and not self.subject.features.simple_keys:
             prefix = "" if self.subject.is_private else SHARED_PREFIX
             self.steps.used_keys = [self.subject.fitted_key(prefix + key) for key in keys]
@@ -190,6 +202,18 @@ class StoreMachine(_FirstRules):
         """Write the longest value that surely fits, often enough to reveal a leak of its size."""
         size = max(self.subject.longest, PLAIN_SIZE) - len(key)
         self._repeat(key, long_value(size), then, ROUNDS_OF_LONG)
+
+    @precondition(lambda self: self.subject.features.evicts != "any" and self.may_fill())
+    @rule(overwrites=st.booleans())
+    def renew_and_fill(self, overwrites: bool) -> None:
+        """Use the oldest of the keys again, and then make the store evict one."""
+        for key in KEYS:
+            self.set(key, "x", None)
+        if overwrites:
+            self.set(KEYS[0], "y", None)
+        else:
+            self.get(KEYS[0])
+        self.fill(beyond=1)
 
     @rule(key=_KEYS, value=ANY_VALUE, ttl=_TTL)
     def set_unusual(self, key: str, value: str, ttl: int | None) -> None:

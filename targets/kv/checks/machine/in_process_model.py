@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kv.checks.machine.in_process_eviction import EvictionOrder
 from fuzzfarm.targets.kv.interface import UNKNOWN, Features
 
 PLAIN_SIZE: Final = 42
@@ -50,6 +51,10 @@ class Model:
         """The values that may take up room, which includes expired ones."""
         self.deadlines: set[float] = set()
         """All deadlines so far. A wrong store may still act on one that was replaced."""
+        self.order = EvictionOrder(features.evicts)
+        self._spared: set[str] = set()
+        """The keys that only the feature `evicts` has protected from an eviction."""
+        self.has_swept = False
 
     def deadline(self, seconds: float | None) -> float | None:
         """Return the deadline of a key that gets this time to live now."""
@@ -75,6 +80,8 @@ class Model:
 
     def features_of(self, key: str, *, is_timing: bool) -> Iterator[str]:
         """Yield the features that decide whether a key is there, or else the time that it has."""
+        if key in self._spared:
+            yield from ("capacity", "evicts")
         for state in self._states.get(key, ()):
             if state is None or state.deadline_s is None:
                 continue
@@ -103,17 +110,27 @@ class Model:
         return abs(self._now_s() - entry.deadline_s) < self._features.precision
 
     def hold(self, key: str, value: str, *, is_certain: bool = True) -> None:
-        """Record a write, or one that may have happened. A full store may then evict any key."""
+        """Record a write, or one that may have happened. A full store may then evict a key."""
         if is_certain:
             self.held[key], self._traces[key] = value, {value}
         else:
             self.held[key] = max(value, self.held.get(key, ""), key=len)
             self._traces.setdefault(key, set()).add(value)
         self._largest_written = max(self._largest_written, size_of(key + value))
-        if 0 < self._features.capacity < len(self.held) or self._may_lack_memory():
-            for states in self._states.values():
-                if None not in states:
-                    states.append(None)
+        for evictable in self._evictable():
+            if None not in self._states[evictable]:
+                self._states[evictable].append(None)
+
+    def _evictable(self) -> Iterable[str]:
+        capacity = self._features.capacity
+        if self._may_lack_memory():
+            return self.held
+        if not 0 < capacity < len(self.held):
+            return ()
+        if self._features.evicts == "any":
+            return self.held
+        self._spared.update(self.held)
+        return self.order.evictable(self.held, capacity)
 
     def _may_lack_memory(self) -> bool:
         if self._largest_written <= PLAIN_SIZE:
@@ -125,6 +142,16 @@ class Model:
         if None not in self.states(key):
             self.held.pop(key, None)
             self._traces.pop(key, None)
+
+    def sweep(self) -> None:
+        """Record that the store has removed its expired keys, unless it may need several passes."""
+        if len(self.held) > _FEW:
+            return
+        for key in [*self._traces]:
+            is_late = any(state is not None for state in self._states[key])
+            if is_late and self.states(key) == [None]:
+                del self._traces[key]
+                self.has_swept = True
 
     def has_expired_keys(self) -> bool:
         """Return whether a lazy store may still have a key that has expired."""

@@ -13,7 +13,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NoReturn
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine import in_process_listings
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
@@ -25,9 +24,16 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     State,
     size_of,
 )
-from fuzzfarm.targets.kv.interface import REJECTED, RESULT_TRAITS, UNKNOWN, Implementation, Pairs
+from fuzzfarm.targets.kv.interface import (
+    REJECTED,
+    RESULT_TRAITS,
+    UNKNOWN,
+    Implementation,
+    Pairs,
+    Trait,
+)
 from fuzzfarm.targets.kv.subjects.shape import brief, is_number
-from fuzzfarm.targets.toolkit import stories
+from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
 
@@ -64,19 +70,27 @@ class About:
         return f"{self.seconds:g}"
 
 
+class StoreLog(Log):
+    """The operations of a test case, with the way in which it has called the store."""
+
+    def __init__(self, subject: Implementation) -> None:
+        super().__init__()
+        self.subject = subject
+
+
 class StoreSteps:
     """One test case of a store. A step has the name and the arguments of its entry in the log."""
 
     def __init__(self, subject: Implementation) -> None:
         """Make and open a store."""
-        self.subject, self.log = subject, Log()
+        self.subject = subject
+        self.log = StoreLog(subject)
         self.used_keys: Sequence[str] = KEYS
         self.cleans_up = not subject.is_private
         self._is_quiet = False
         self._room_for: dict[Pairs, bool] = {}
         with contextlib.ExitStack() as cleanup:
-            timeline = Timeline(is_asynchronous=subject.is_asynchronous)
-            self.timeline = cleanup.enter_context(timeline)
+            timeline = self.timeline = cleanup.enter_context(subject.timeline())
             self.store = subject.open(timeline)
             self.model = Model(subject.features, lambda: timeline.elapsed_s, subject.longest)
             self._cleanup = cleanup.pop_all()
@@ -123,7 +137,9 @@ class StoreSteps:
     def wait(self, seconds: float) -> None:
         """Advance the clock."""
         self.log.add("wait", seconds)
+        timers_before = self.timeline.timer_count
         self.timeline.wait(seconds)
+        costs.charge(self.timeline.timer_count - timers_before)
 
     def reach_deadline(self, late: int) -> None:
         """Advance the clock to the next deadline, or to just after or before it."""
@@ -141,7 +157,9 @@ class StoreSteps:
                 self._require_full(key, value, ttl)
             # Some stores drop the old value, so that it cannot be read after a failed update.
             self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
+            self.model.order.note_possible_use(key)
             return
+        self.model.order.note_write(key, is_new=key not in self.model.held)
         self._write(key, value, ttl)
 
     def _ttl_for(self, name: str, ttl: int | None) -> int | None:
@@ -157,6 +175,7 @@ class StoreSteps:
         ttl = self._ttl_for("add", ttl)
         entry = ExpiringValue(value, self.model.deadline(ttl))
         may_be_missing = None in self.model.states(key)
+        self.model.order.note_possible_use(key)
         result = self._ask("add", key, value, ttl)
         if result is REJECTED or result is False:
             result = False
@@ -171,7 +190,10 @@ class StoreSteps:
 
     def get(self, key: str) -> object:
         """Read a key."""
-        return self._call("get", (key,), _reading)
+        value = self._call("get", (key,), _reading)
+        if value is not None:
+            self.model.order.note_hit(key)
+        return value
 
     def contains(self, key: str) -> None:
         """Ask whether a key is there."""
@@ -248,6 +270,7 @@ class StoreSteps:
 
     def get_many(self, keys: Sequence[str]) -> None:
         """Read several keys at once."""
+        self.model.order.note_possible_use(*keys)
         values = self._ask("get_many", keys)
         if values is REJECTED and not (keys and {*keys} <= {*KEYS}):
             return  # the store need not take an unusual key, or an empty batch
@@ -264,6 +287,7 @@ class StoreSteps:
     def set_many(self, pairs: Pairs, ttl: int | None) -> None:
         """Write several keys at once. A store that rejects the batch may have written a part."""
         ttl = self._ttl_for("set_many", ttl)
+        self.model.order.note_possible_use(*dict(pairs))
         is_rejected = self._make("set_many", pairs, ttl) is REJECTED
         for key, value in pairs:
             if is_rejected:
@@ -296,6 +320,8 @@ class StoreSteps:
     def sweep(self) -> None:
         """Let the store remove expired keys, which must change no other."""
         self._make("sweep")
+        if self.subject.sweeps_completely:
+            self.model.sweep()
 
     def length(self) -> None:
         """Count the keys."""
@@ -314,11 +340,14 @@ class StoreSteps:
         self._list("items")
 
     def _list(self, name: str) -> None:
+        self.model.order.note_possible_use(*self.model.held)
         result = self._ask(name)
         listed = self.model.listed()
         applied = self._rule_for(name, *listed)
         if self.model.has_expired_keys():
             applied = dataclasses.replace(applied, needs=(*applied.needs, "exact-length"))
+        if self.model.has_swept:
+            applied = dataclasses.replace(applied, needs=(*applied.needs, Trait.COMPLETE_SWEEP))
         applied.count()
         line = f"{self.subject.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
         if bounds := in_process_listings.broken_bounds(name, result, listed):
@@ -340,6 +369,7 @@ class StoreSteps:
         if self.store.commit is not None:
             self.store.commit()
         getattr(self.store, name)()
+        self.model.order.note_possible_use(*self.model.held)  # the order need not be stored
 
     def repeat(self, key: str, value: str, then: str, rounds: int) -> None:
         """Write a key many times. A store that miscounts its size then seems to be full."""
@@ -419,6 +449,8 @@ class StoreSteps:
             raise
 
     def _call(self, name: str, arguments: tuple[Any, ...], effect: Effect) -> object:
+        if name != "get":
+            self.model.order.note_possible_use(arguments[0])
         result = self._ask(name, *arguments)
         self._judge(name, arguments, result, effect)
         return result
