@@ -134,6 +134,10 @@ class Code:
             calls.recordings[-1].append(call.ended(Ending.RESULT, result, is_awaited=is_awaited))
         return result
 
+    def is_rejection(self, error: Exception) -> bool:
+        """Return whether the code has raised an exception on purpose."""
+        return self._rejection(error) is not None
+
     def _rejection(self, error: Exception) -> Rejection | None:
         rejection = self._rules.verdict(error)
         if rejection is None and self._is_from_extension(error):

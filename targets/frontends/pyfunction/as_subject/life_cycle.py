@@ -241,6 +241,16 @@ def _needs_nothing(value: object, name: str) -> bool:
     return callable(method) and (name in _EXITS or not binding.match(method, ()).unknown)
 
 
+def is_awaited(code: Code) -> bool:
+    """Return whether a coroutine function of a class may open or close its instances."""
+    for operation, usual in (("open", _OPENING), ("close", ("close", *_CLOSING))):
+        names = (code.methods[operation],) if operation in code.methods else usual
+        methods = (inspect.getattr_static(code.function, name, None) for name in names)
+        if inspect.iscoroutinefunction(next(filter(None, methods), None)):
+            return True
+    return False
+
+
 def takes_path(make: Callable[..., object]) -> bool:
     """Return whether a subject has the parameter that it needs to be persistent."""
     return bool(binding.match(make, [_FOLDER, _PATH]).assigned)
