@@ -110,8 +110,9 @@ class Trait(enum.StrEnum):
     VALIDATION = "validation"
     """It rejects an invalid expression on purpose, so it gets all kinds of them."""
     FAILING_JOBS = "failing-jobs"
+    """It calls callbacks, which may raise an exception."""
     SELF_REMOVAL = "self-removal"
-    """It calls callbacks, which may raise an exception or remove their own job."""
+    """It calls callbacks outside its locks, so they may remove their own job."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -135,6 +136,8 @@ class Features:
     """Whether expressions can apply in time zones other than UTC."""
     validates: bool = feature(False)
     """Whether it gets invalid expressions although it lacks the trait `validation`."""
+    isolates: bool = feature(False)
+    """Whether the other jobs still run if one job fails at every tick."""
     persistent: bool = feature(False)
     """Whether a new instance on the same path has the jobs of the old one."""
     concurrent: bool = feature(False)
@@ -156,6 +159,8 @@ class Parts:
     has_threads: bool = False
     has_timers: bool = False
     """Whether jobs run by themselves as time passes, rather than at a tick."""
+    waits_one_interval: bool = False
+    """Whether a new job with an interval is known to wait that long for its first run."""
     behaviors: tuple[Behavior, ...] = ()
     """The things that the callbacks of its jobs may do."""
     rejections: tuple[type[Exception], ...] | None = None

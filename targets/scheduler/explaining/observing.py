@@ -45,6 +45,8 @@ class Outcome:
     """How often the tick was made, because an exception has ended it."""
     totals: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """The number of calls of each job's callback so far."""
+    has_failed_removal: bool = False
+    """Whether a job has so far got an exception when it removed itself."""
     instance: object = None
     line: SourceLine | None = None
 
@@ -93,6 +95,7 @@ def _outcomes(parts: OwnParts, story: Sequence[Operation], timeline: Timeline) -
         called = [run.name for run in scheduler.take_runs()]
         outcome.runs = called or outcome.runs
         outcome.totals = outcomes[-1].totals + collections.Counter([*earlier, *called])
+        outcome.has_failed_removal = scheduler.has_failed_removal
         outcomes.append(outcome)
     return outcomes
 

@@ -39,6 +39,8 @@ class RunsWriter:
         self._callbacks: dict[str, Behavior | None] = {}
         self._instance = sampled[0].instance
         self._may_have_run = False
+        self.collects_errors = False
+        """Whether a job that removes itself adds the exception of that call to `errors`."""
         ticks = [] if self._shape.has_callbacks else sampled[2:]
         results = [tick.calls[0].value for tick in ticks]
         self._may_be_none = any(result is None for result in results)
@@ -55,7 +57,7 @@ class RunsWriter:
         """Return a story that shows how the scheduler reports no run, and a run."""
         kind = next(operation for operation in ADDING if operation in parts.names)
         step = "run_due" if "run_due" in parts.names else "look"
-        delays_s = (0, *TICKS_S[kind][: 3 if parts.has_timers else None])
+        delays_s = (0, *TICKS_S[kind][: 5 if parts.has_timers else None])
         return [
             Operation("create", (SAMPLE_S,)),
             Operation(kind, (SAMPLE_S, "a", *_SAMPLE_TIMING[kind])),
@@ -124,7 +126,8 @@ class RunsWriter:
         if operation.name in ("create", "reopen", "close"):
             return [*map(Step, call.splitlines())]
         is_past = operation.name == "add_once" and operation.arguments[2] <= 0
-        if operation.name == "add_invalid" or is_past:
+        is_rejected = operation.name in ADDING and isinstance(outcome.calls[0].value, Exception)
+        if operation.name == "add_invalid" or is_past or is_rejected:
             return [Step(_suppressing(call))]
         result = outcome.calls[0].value
         if operation.name == "restart" and isinstance(result, self._parts.code.function):
@@ -152,10 +155,13 @@ class RunsWriter:
         if behavior is Behavior.FAILS:
             return [Step(f'{effect} = RuntimeError("the job fails")')]
         removal = self._calls.method("remove", values_of(operation))
-        if not removal.startswith("await"):
+        keyword = "async def" if removal.startswith("await") else "def"
+        if self.collects_errors:  # the scheduler may swallow the exceptions of its jobs
+            removal = f"try:\n    {removal}\nexcept Exception as error:\n    errors.append(error)"
+        elif keyword == "def":
             return [Step(f"{effect} = lambda *_: {removal}")]
         return [
-            Step(f"async def remove_{name}(*_):\n    {removal}"),
+            Step("\n".join([f"{keyword} remove_{name}(*_):", *indented([removal])])),
             Step(f"{effect} = remove_{name}"),
         ]
 

@@ -91,6 +91,11 @@ def written(
     """Return the right outcome in words, and the script of a story that ends with `error`."""
     story = [operation for operation in operations if operation.name != "wait"]
     writer = StoryWriter(parts, story, hangs=not can_replay(error))
+    is_accident = can_replay(error) and not isinstance(error, Violation)
+    if is_accident and writer.outcomes[-1].has_failed_removal:
+        ending = _in_removal(writer, error)
+        line = story_scripts.raising_line(error, parts.code.modules)
+        return ending.expected, writer.script([], ending, line=line)
     steps = writer.steps(len(story) - 1)
     line = writer.outcomes[-1].line if can_replay(error) else None
     if isinstance(error, Violation) and error.rule != rules.ACCEPTS.name:
@@ -114,6 +119,15 @@ def written(
     script = story_scripts.surviving(call, raised, may_reject=may_reject)
     ending = Ending(expected, script.session[-1], script.test, [*map(Step, earlier)])
     return expected, writer.script(steps, ending, imports=script.imports, line=line)
+
+
+def _in_removal(writer: StoryWriter, error: BaseException) -> Ending:
+    """Return a whole story in which a job gets an exception when it removes itself."""
+    assert isinstance(writer.subject, RunsWriter), "only a scheduler has jobs"
+    writer.subject.collects_errors = True
+    writer.clock.variables.append("errors = []")
+    last = Step("errors", repr([error]))
+    return Ending("no exception from the removal", last, ["assert not errors"], writer.steps())
 
 
 def _in_background(writer: StoryWriter, steps: Sequence[Step], error: BaseException) -> Ending:

@@ -26,7 +26,7 @@ from fuzzfarm.targets.scheduler.subjects.code_samples import SAMPLE, SAMPLE_S, s
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, forms_for, in_form
 from fuzzfarm.targets.toolkit import calls as recorded
-from fuzzfarm.targets.toolkit import cpu_time
+from fuzzfarm.targets.toolkit import cpu_time, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 
@@ -216,6 +216,7 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
             is_asynchronous=shape.is_asynchronous,
             has_threads=shape.has_threads,
             has_timers=shape.has_timers,
+            waits_one_interval=shape.waits_one_interval,
             behaviors=tuple(_behaviors(sampler, shape)),
             code=sampler.code,
             form=shape.form,
@@ -233,5 +234,11 @@ def _behaviors(sampler: Sampler, shape: Shape) -> Iterator[Behavior]:
         yield Behavior.FAILS
     remove = getattr(shape.code.function, shape.methods["remove"].name)
     can_remove = shape.awaits_callbacks or not inspect.iscoroutinefunction(remove)
-    if can_remove and sampler.owes(Trait.SELF_REMOVAL, is_observed=True):
+    # Calling jobs under a lock is a design, whose jobs must leave their scheduler alone.
+    if can_remove and sampler.owes(Trait.SELF_REMOVAL, is_observed=not shape.calls_under_lock):
         yield Behavior.REMOVES_ITSELF
+    elif can_remove and Trait.SELF_REMOVAL not in shape.code.contract.lacks:
+        remarks.unchecked(
+            "jobs that remove themselves, as jobs run under a lock",
+            f'provides = ["{Trait.SELF_REMOVAL}"]',
+        )

@@ -29,7 +29,10 @@ _USUAL: Final = {
         *("add_at", "call_at", "run_at", "schedule_at", "at"),
         *("call_later", "run_later", "run_after", "schedule_in", "add_timeout", "after"),
     ),
-    "remove": ("remove", "remove_job", "unschedule", "cancel", "unregister", "remove_task"),
+    "remove": (
+        *("remove", "remove_job", "unschedule", "cancel", "unregister", "remove_task"),
+        *("cancel_job", "cancel_task", "delete", "delete_job"),
+    ),
     "run_due": ("run_due", "run_pending", "tick", "due_jobs", "pop_due", "due", "poll"),
     "pause": ("pause", "pause_job", "disable", "disable_job"),
     "resume": ("resume", "resume_job", "enable", "enable_job"),
@@ -100,7 +103,10 @@ def methods_of(code: Code, features: Features) -> dict[str, Method]:
     if "remove" not in found:
         missing.append("remove")
     if missing:
-        raise MisfitError(f"{code.name.qualname} has no suitable method {' or '.join(missing)}")
+        raise MisfitError(
+            f"{code.name.qualname} has no suitable method {' or '.join(missing)} (if it has "
+            f'another name, set methods = {{ {missing[0]} = "NAME" }})'
+        )
     if features.zones and "add" in found and not found["add"].roles.takes("zone"):
         raise MisfitError(
             f"it declares zones, but {found['add'].name} has no parameter `zone`, `tz` or "
@@ -189,12 +195,17 @@ def _adding_roles(function: Any, timing: str, features: Features) -> Binding:
 
 
 def _with_other_callback(function: Any, roles: Binding) -> Binding:
-    """Give the callback to a parameter such as `job`, if it has no other role or none at all."""
+    """Give the callback to a parameter such as `job`, or to the only one that has no role."""
     if roles.takes("callback"):
         return roles
     for parameter in inspect.signature(function).parameters.values():
         is_free = parameter.name in roles.unknown or roles.parameter("now") == parameter
-        if is_free and re.fullmatch(r"job|task|cb|callable|coro|\w+_(func|fn)", parameter.name):
+        is_likely = (
+            re.fullmatch(r"job|task|work|f|cb|callable|coro|\w+_(func|fn)|on_\w+", parameter.name)
+            or "Callable" in str(parameter.annotation)
+            or roles.unknown == (parameter.name,)
+        )
+        if is_free and is_likely:
             assigned = [pair for pair in roles.assigned if pair[1] != parameter]
             return dataclasses.replace(
                 roles,

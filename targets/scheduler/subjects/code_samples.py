@@ -8,7 +8,7 @@ import functools
 import inspect
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
@@ -16,6 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitErro
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.subjects.code_locks import is_under_lock
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
@@ -26,7 +27,7 @@ SAMPLE_DELAY_S: Final = 120
 """The interval of a sample job, and the time until a sample job with one due time is due."""
 TICKS_S: Final = {
     "add": (30, 31, 60, 90, 91, 691),
-    "add_interval": (60, 120, 121, 200, 240, 241, 361),
+    "add_interval": (1, 60, 91, 120, 121, 200, 240, 241, 361),
     "add_once": (60, 120, 121, 200, 240, 241, 361),
 }
 """The seconds from adding a sample job to each tick, so that one bug cannot hide the shape."""
@@ -54,6 +55,16 @@ class _Runs(NamedTuple):
         return bool(self.delays_s)
 
 
+class _Watched(OwnScheduler):
+    """A scheduler whose callbacks also look for locks, which is too slow for a search."""
+
+    calls_under_lock = False
+
+    def _run(self, name: str) -> Any:
+        self.calls_under_lock |= is_under_lock(self._code)
+        return super()._run(name)
+
+
 def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape]]:
     """Yield the ways to use a class in which it runs a job, with their names."""
     code = sampler.code
@@ -77,9 +88,17 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
     awaits = any(
         inspect.iscoroutinefunction(getattr(code.function, it.name)) for it in methods.values()
     )
-    for is_asynchronous in (True,) if awaits else (False, True):
+    plain = Shape(code, methods, constructor, forms[0], LifeCycle(code), is_asynchronous=False)
+    on_loop = dataclasses.replace(plain, is_asynchronous=True)
+    styles = [on_loop] if awaits else [plain, on_loop]
+    if takes_callbacks:
+        styles.append(dataclasses.replace(on_loop, needs_coroutine_functions=True))
+    for style in styles:
         for opening, form in itertools.product(_openings(sampler, methods, features), forms):
-            draft = Shape(code, methods, constructor, form, LifeCycle(code), is_asynchronous)
+            with _declaring(sampler, opening):
+                if life_cycle.is_awaited(code) and not style.is_asynchronous:
+                    continue
+            draft = dataclasses.replace(style, form=form)
             trial = _Trial(sampler, features, opening)
             for operation in first:
                 if (shape := trial.fitted(draft, operation)) is not None:
@@ -172,9 +191,7 @@ class _Trial:
         with Timeline(
             begin_s=SAMPLE_S, is_asynchronous=shape.is_asynchronous, has_threads=True
         ) as timeline:
-            scheduler = OwnScheduler(
-                dataclasses.replace(shape, has_threads=True), timeline, self._open
-            )
+            scheduler = _Watched(dataclasses.replace(shape, has_threads=True), timeline, self._open)
             add_sample(scheduler, operation)
             for tick_s in TICKS_S[operation]:
                 _wait_until(tick_s, scheduler, timeline)
@@ -192,7 +209,11 @@ class _Trial:
             has_threads=has_threads or shape.has_threads,
             has_callbacks=scheduler.has_called,
             awaits_callbacks=scheduler.has_awaited,
+            calls_under_lock=scheduler.calls_under_lock or shape.calls_under_lock,
         )
+        if operation == "add_interval" and delays_s:
+            waits = abs(delays_s[0] - SAMPLE_DELAY_S) <= 1
+            observed = dataclasses.replace(observed, waits_one_interval=waits)
         return _Runs(observed, delays_s)
 
     def _open(self, make: Callable[..., object], timeline: Timeline) -> Instance:

@@ -21,6 +21,7 @@ from fuzzfarm.targets.scheduler.subjects.code_methods import Method
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, in_form
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import shown
+from fuzzfarm.targets.toolkit.results import RejectionError
 
 MOST_TIMERS: Final = 150
 """The number of timers after which a wait ends early, because some schedulers poll each second."""
@@ -45,6 +46,10 @@ class Shape:
     has_callbacks: bool = False
     """Whether it reports runs by calling back, rather than in the result of a tick."""
     awaits_callbacks: bool = False
+    needs_coroutine_functions: bool = False
+    """Whether it rejects, or never calls, a plain function as a callback."""
+    calls_under_lock: bool = False
+    waits_one_interval: bool = False
 
 
 class OwnScheduler:
@@ -62,6 +67,9 @@ class OwnScheduler:
         self._behaviors: dict[str, Behavior] = {}
         self._errors: list[Exception] = []
         """The exceptions of the calls that callbacks have made, which the scheduler may swallow."""
+        self.has_failed_removal = False
+        """Whether there has been such an exception."""
+        self._has_failed_job = False
         self.has_called = self.has_awaited = False
         """Whether a callback has been called, and whether its result has been awaited."""
         if open_instance is not None:
@@ -94,7 +102,11 @@ class OwnScheduler:
         def callback(*_: object, **__: object) -> _Result:
             return self._run(name)
 
-        values = {"now": self._now(), "zone": "UTC", "callback": callback, **values}
+        async def awaited(*_: object, **__: object) -> None:
+            await self._run(name)
+
+        job = awaited if self._shape.needs_coroutine_functions else callback
+        values = {"now": self._now(), "zone": "UTC", "callback": job, **values}
         given = converted(values, method.roles, self._shape.form, method.unit)
         return method.roles.bind(getattr(self.instance.value, method.name), given)
 
@@ -124,8 +136,9 @@ class OwnScheduler:
 
     def run_due(self, now: datetime.datetime) -> list[str]:
         """Tick. Return the names of the jobs that have run, unless their callbacks were called."""
-        result = self._code.call(self.bound("run_due", now=now), time=self._timeline)
-        returned = self._code.call(list, result) if isinstance(result, Iterable) else []
+        with self._passing_on_failures():
+            result = self._code.call(self.bound("run_due", now=now), time=self._timeline)
+            returned = self._code.call(list, result) if isinstance(result, Iterable) else []
         self.wait(0)  # a callback may run in a task of its own
         return [] if self.has_called else self.names_in(returned)
 
@@ -184,7 +197,8 @@ class OwnScheduler:
     def _pass(self, seconds: float) -> None:
         while True:
             try:
-                with calls.recording():  # waiting is no call to the user's code
+                # Waiting is no call to the user's code.
+                with calls.recording(), self._passing_on_failures():
                     self._code.call(self._timeline.wait, seconds)
             except Exception as error:  # all but those of failing jobs are raised again
                 if not is_job_error(error):
@@ -192,6 +206,16 @@ class OwnScheduler:
                 seconds = 0  # the time has passed, but there may be further errors
             else:
                 return
+
+    @contextlib.contextmanager
+    def _passing_on_failures(self) -> Generator[None]:
+        """Return a context in which the scheduler may report a failed job with its own error."""
+        try:
+            yield
+        except RejectionError as rejection:
+            if self._has_failed_job:
+                raise JobError("the scheduler reports a failed job") from rejection
+            raise
 
     def close(self) -> None:
         """Close the user's object, unless it is closed."""
@@ -219,9 +243,10 @@ class OwnScheduler:
 
     def _act(self, name: str, behavior: Behavior | None) -> object:
         if behavior is Behavior.FAILS:
+            self._has_failed_job = True
             raise JobError(f"the job {name!r} fails")
         if behavior is Behavior.REMOVES_ITSELF:
-            with self._noting_errors():
+            with self._removing(name):
                 return self.bound("remove", name=name)()
         return None
 
@@ -229,15 +254,23 @@ class OwnScheduler:
         self.has_awaited = True
         result = self._act(name, behavior)
         if inspect.iscoroutine(result):
-            with self._noting_errors():
+            with self._removing(name):
                 await result
 
     @contextlib.contextmanager
-    def _noting_errors(self) -> Generator[None]:
+    def _removing(self, name: str) -> Generator[None]:
+        """Return a context for a job's call of `remove`. A rejection makes the job fail."""
         try:
             yield
-        except Exception as error:  # `wait` raises it
-            self._errors.append(error)
+        except Exception as error:  # `wait` raises an accident
+            if self._code.is_rejection(error):
+                self._runs[:] = (
+                    run._replace(behavior=Behavior.FAILS) if run.name == name else run
+                    for run in self._runs
+                )
+            else:
+                self.has_failed_removal = True
+                self._errors.append(error)
 
 
 @contextlib.contextmanager

@@ -69,8 +69,9 @@ def converted(
     if roles.takes("interval") and isinstance(unit, Span):
         found["interval"] = in_span(values["interval"], unit)
     if roles.takes("due") and isinstance(unit, Span):
-        found["due"] = in_span((values["due"] - values["now"]).total_seconds(), unit)
-    elif roles.takes("due") and unit is not None:
+        delay_s = (values["due"] - values["now"]).total_seconds()
+        found["due"] = in_span(max(delay_s, 0), unit)
+    elif roles.takes("due") and isinstance(unit, Form):
         found["due"] = _time_for(roles.hint("due"), values["due"], unit)
     if re.search("tzinfo|ZoneInfo", roles.hint("zone")):
         found["zone"] = zoneinfo.ZoneInfo(values["zone"])

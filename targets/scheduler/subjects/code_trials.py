@@ -7,7 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Location
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
-from fuzzfarm.targets.scheduler.interface import SYNTAX, Parts
+from fuzzfarm.targets.scheduler.interface import SYNTAX, Behavior, Parts
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 
 _CHECKS: Final = ("due",)
@@ -21,6 +21,8 @@ def _features(parts: Parts) -> Iterator[Trial]:
     elif parts.scheduler is not None:
         for policy in ("once", "all", "skip"):
             yield Trial("missed", policy, _CHECKS, steps=("tick", "restart"))
+        if Behavior.FAILS in parts.behaviors:
+            yield Trial("isolates", True, _CHECKS, steps=("change_callback", "tick_on_time"))
     life = parts.shape.life if isinstance(parts, OwnParts) and parts.shape else None
     if life is not None and life.location is not Location.NONE:
         yield Trial("persistent", True, _CHECKS)

@@ -148,7 +148,7 @@ class AllWithCallbacks:
         del self.jobs[job_id]
 
     def run_pending(self):
-        for job in self.jobs.values():
+        for job in list(self.jobs.values()):
             while job[2].timestamp() <= self.clock():
                 job[0]()
                 job[2] = aware(job[1], job[2])
@@ -169,7 +169,7 @@ class Polls:
     async def poll(self):
         await asyncio.sleep(0)
         minute = datetime.datetime.now(UTC).replace(second=0, microsecond=0)
-        for name, (expression, callback) in self.jobs.items():
+        for name, (expression, callback) in list(self.jobs.items()):
             if self.last[name] != minute and _schedule(expression, UTC).matches(minute):
                 self.last[name] = minute
                 await callback()

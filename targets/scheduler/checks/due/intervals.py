@@ -19,10 +19,11 @@ class IntervalJob(Job):
 
     kind: ClassVar[str] = "an interval job"
 
-    def __init__(self, interval_s: int, features: Features, now_s: float) -> None:
+    def __init__(self, interval_s: int, features: Features, now_s: float, *, waits: bool) -> None:
+        """With `waits`, the first run comes after one interval."""
         super().__init__(features, now_s)
         self._interval_s, self._added_s = interval_s, now_s
-        self._dues = self._first_dues()
+        self._dues = self._counted_from(now_s) if waits else self._first_dues()
         self._optional_until_s = -math.inf
         """The time up to which a pause or a restart has allowed runs to be dropped."""
         self._unsaved = set(self._dues)

@@ -12,7 +12,7 @@ from fuzzfarm.targets.scheduler.checks.due.model import InvalidJob, Job
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Run
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.rules import Rule, depends_on
 
 
 class WrongRunsError(Exception):
@@ -60,6 +60,8 @@ class Judge:
         for name, job in self.jobs.items():
             if job.is_paused or not job.is_judged:
                 continue
+            if not is_complete:
+                _hold_up(job)
             rule = _rule_of(job, is_late=job.is_late)
             rule.count()
             fewest, most = job.bounds()
@@ -140,6 +142,14 @@ class Judge:
         )
         look_s = max(due_s, job.excused_s) + max(grace_s, 0.5)
         raise WrongRunsError(rules.TIMERS, violation, job, look_s)
+
+
+def _hold_up(job: Job) -> None:
+    """Record that an exception ends every tick, as it does if a job that fails stays due."""
+    if job.features.isolates:
+        depends_on("isolates")
+    else:
+        job.excuse()
 
 
 def _rule_of(job: Job, *, is_late: bool = False) -> Rule:

@@ -141,7 +141,8 @@ class NextTimes(ValidNextTimes):
         self.log.add("next_invalid", after_s, expression, self.zone)
         stories.add(text_of(after_s), f"{self.parts.names['next_time']}({expression!r})")
         after = moment_of(after_s)
-        rejections = (RejectionError, Violation, *(self.parts.rejections or ()))
+        rejections: tuple[type[Exception], ...] = (RejectionError, Violation)
+        rejections += self.parts.rejections or ()
         try:
             answer = self.answer(after)
         except rejections:

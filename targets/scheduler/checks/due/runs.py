@@ -104,6 +104,8 @@ class Runs(Steps):
         else:
             delay_s = data.draw(_LENGTHS_S | st.sampled_from((0, -1, -3600)))
             self.add_once(name, delay_s, data.draw(portable_expressions.zones(features)))
+        if self.behaviors and data.draw(st.booleans()) and name in self.present:
+            self._change_callback(name, data)
 
     @precondition(lambda self: "invalid" in self.uses and self.free)
     @rule(expression=invalid_expressions.expressions())
@@ -131,7 +133,10 @@ class Runs(Steps):
     @rule(name=_NAME, data=st.data())
     def change_callback(self, name: str, data: st.DataObject) -> None:
         """Let a job fail or remove itself."""
-        name, behavior = among(name, self.present), data.draw(st.sampled_from(self.behaviors))
+        self._change_callback(among(name, self.present), data)
+
+    def _change_callback(self, name: str, data: st.DataObject) -> None:
+        behavior = data.draw(st.sampled_from(self.behaviors))
         # A one-off job may be gone by the time that it runs.
         if behavior is Behavior.FAILS or not isinstance(self.jobs[name], OneOffJob):
             self.set_behavior(name, behavior)

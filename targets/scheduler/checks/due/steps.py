@@ -114,12 +114,18 @@ class Steps(RuleBasedStateMachine):
         """Add a job with an interval."""
         now_s = self.timeline.time()
         self.log.add("add_interval", now_s, name, interval_s)
-        self._call("add_interval", (name, interval_s), name, interval_s)
-        self.jobs[name] = IntervalJob(interval_s, self.parts.features, now_s)
+        try:
+            words = (name, interval_s)
+            self._call("add_interval", words, *words, is_valid=is_ordinary(interval_s))
+        except RejectionError:
+            stories.add(text_of(now_s), "that is rejected")
+        else:
+            waits = self.parts.waits_one_interval
+            self.jobs[name] = IntervalJob(interval_s, self.parts.features, now_s, waits=waits)
         self._observe()
 
     def add_once(self, name: str, delay_s: int, zone: str) -> None:
-        """Add a job that is due some whole seconds from now. One in the past may be rejected."""
+        """Add a job that is due some whole seconds from now."""
         now_s = self.timeline.time()
         due_s = due_time(now_s, delay_s)
         if zone != "UTC":
@@ -127,7 +133,9 @@ class Steps(RuleBasedStateMachine):
         self.log.add("add_once", now_s, name, delay_s, zone)
         try:
             words = (name, text_of(due_s, zone))
-            self._call("add_once", words, name, moment_of(due_s, zone), is_valid=due_s > now_s)
+            self._call(
+                "add_once", words, name, moment_of(due_s, zone), is_valid=is_ordinary(delay_s)
+            )
         except RejectionError:
             stories.add(text_of(now_s), "that is rejected")
         else:
@@ -137,7 +145,8 @@ class Steps(RuleBasedStateMachine):
     def add_invalid(self, name: str, expression: str) -> None:
         """Add a job whose expression the scheduler may reject, now or later."""
         assert self.parts.rejections is not None
-        now_s, rejections = self.timeline.time(), (RejectionError, *self.parts.rejections)
+        now_s = self.timeline.time()
+        rejections: tuple[type[Exception], ...] = (RejectionError, *self.parts.rejections)
         if self.parts.features.validates:
             depends_on("validates")
         self.log.add("add_invalid", now_s, name, expression)
@@ -300,6 +309,11 @@ class Steps(RuleBasedStateMachine):
             if isinstance(wrong.job, CronJob):
                 violation = blamed(self.parts, wrong.job.expression, violation)
             raise wrong.rule.broken(violation) from None
+
+
+def is_ordinary(length_s: int) -> bool:
+    """Return whether every scheduler must take an interval or a delay. It may limit others."""
+    return length_s in range(60, 3601, 60)
 
 
 def due_time(now_s: float, delay_s: int) -> float:
