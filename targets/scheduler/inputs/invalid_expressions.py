@@ -11,13 +11,24 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE
 from fuzzfarm.targets.scheduler.inputs import invalid_fragments, portable_expressions
-from fuzzfarm.targets.scheduler.interface import Features
+from fuzzfarm.targets.scheduler.interface import Features, Parts
 
 _LEAP_YEAR: Final = 2024
 _MOST_DIGITS: Final = 4
 """A parser may expand a range before it tests the bounds, which is slow only for huge numbers."""
 _FRAGMENTS: Final = st.sampled_from([text for text in invalid_fragments.WRONG if len(text) < 30])
 _VALID: Final = portable_expressions.jobs(Features()).map(lambda job: job[0].split())
+_ONE_IN: Final = 8
+
+
+def is_used(data: st.DataObject, parts: Parts) -> bool:
+    """Draw whether a test case has such expressions.
+
+    Few do, because a search that fails takes long, and a hang keeps a run from other findings.
+    Half of them do if `validates` asks for them, so that a short trial of it means something.
+    """
+    drawn = data.draw(st.integers(1, 1 if parts.rejections is None else _ONE_IN))
+    return drawn > _ONE_IN // 2 if parts.features.validates else drawn == _ONE_IN
 
 
 @functools.cache

@@ -235,10 +235,10 @@ def _behaviors(sampler: Sampler, shape: Shape) -> Iterator[Behavior]:
     remove = getattr(shape.code.function, shape.methods["remove"].name)
     can_remove = shape.awaits_callbacks or not inspect.iscoroutinefunction(remove)
     # Calling jobs under a lock is a design, whose jobs must leave their scheduler alone.
-    if can_remove and sampler.owes(Trait.SELF_REMOVAL, is_observed=not shape.calls_under_lock):
+    if can_remove and sampler.owes(Trait.SELF_REMOVAL, is_observed=not shape.forbids_reentry):
         yield Behavior.REMOVES_ITSELF
     elif can_remove and Trait.SELF_REMOVAL not in shape.code.contract.lacks:
         remarks.unchecked(
-            "jobs that remove themselves, as jobs run under a lock",
+            "jobs that remove themselves, as they run under a lock or in an executor",
             f'provides = ["{Trait.SELF_REMOVAL}"]',
         )

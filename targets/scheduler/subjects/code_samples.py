@@ -16,7 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitErro
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
-from fuzzfarm.targets.scheduler.subjects.code_locks import is_under_lock
+from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
@@ -58,10 +58,10 @@ class _Runs(NamedTuple):
 class _Watched(OwnScheduler):
     """A scheduler whose callbacks also look for locks, which is too slow for a search."""
 
-    calls_under_lock = False
+    forbids_reentry = False
 
     def _run(self, name: str) -> Any:
-        self.calls_under_lock |= is_under_lock(self._code)
+        self.forbids_reentry |= forbids_reentry(self._code)
         return super()._run(name)
 
 
@@ -209,7 +209,7 @@ class _Trial:
             has_threads=has_threads or shape.has_threads,
             has_callbacks=scheduler.has_called,
             awaits_callbacks=scheduler.has_awaited,
-            calls_under_lock=scheduler.calls_under_lock or shape.calls_under_lock,
+            forbids_reentry=scheduler.forbids_reentry or shape.forbids_reentry,
         )
         if operation == "add_interval" and delays_s:
             waits = abs(delays_s[0] - SAMPLE_DELAY_S) <= 1

@@ -48,7 +48,8 @@ class Shape:
     awaits_callbacks: bool = False
     needs_coroutine_functions: bool = False
     """Whether it rejects, or never calls, a plain function as a callback."""
-    calls_under_lock: bool = False
+    forbids_reentry: bool = False
+    """Whether a job cannot safely call the scheduler."""
     waits_one_interval: bool = False
 
 

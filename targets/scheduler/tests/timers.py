@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import datetime
 import heapq
+import inspect
 import json
 import os
 import pathlib
@@ -11,8 +12,10 @@ import queue
 import sched
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from time import sleep
 
+from fuzzfarm.targets.scheduler.tests.samples import Once
 from fuzzfarm.targets.scheduler.tests.shapes import naive, timestamp
 
 UTC = datetime.UTC
@@ -56,6 +59,11 @@ class LoopTimers:
         timer = self.timers.pop(name)
         if not has("remove"):
             timer.cancel()
+
+
+class TimersAndTick(LoopTimers):
+    async def run_due(self):
+        await asyncio.sleep(0)  # the timers do the work
 
 
 class TaskPerJob:
@@ -266,6 +274,112 @@ class OtherNames:
         self.inner.tick()
 
 
+class Batches:
+    """Moves all due jobs on before it calls them, and reports failures with its own error."""
+
+    def __init__(self):
+        self.jobs = {}
+
+    def every(self, label, seconds, work):
+        if seconds < 5:
+            raise ValueError("the shortest interval is 5 s")
+        self.jobs[label] = [time.time() + seconds, seconds, work]
+
+    def cancel_job(self, label):
+        del self.jobs[label]
+
+    def run_pending(self):
+        due, failures = [job for job in self.jobs.values() if job[0] <= time.time()], 0
+        for job in due:
+            job[0] = time.time() + job[1] * (1000 if has("long") and job[1] > 200 else 1)
+        for job in due:
+            try:
+                self._call(job[2])
+            except Exception:
+                if has("unguarded"):
+                    raise
+                failures += 1
+        if failures:
+            raise RuntimeError(f"{failures} jobs have failed")
+
+    def _call(self, work):
+        work()
+
+
+class UnderLock(Batches):
+    def __init__(self):
+        super().__init__()
+        self.lock = threading.Lock()
+
+    def cancel_job(self, label):
+        with self.lock:
+            super().cancel_job(label)
+
+    def _call(self, work):
+        with self.lock:
+            work()
+
+
+class RejectsReentry(Batches):
+    is_calling = False
+
+    def cancel_job(self, label):
+        if self.is_calling:
+            raise RuntimeError("a job cannot change its scheduler")
+        super().cancel_job(label)
+
+    def _call(self, work):
+        self.is_calling = True
+        guarded(work)
+        self.is_calling = False
+
+
+class InExecutor(Batches):
+    def _call(self, work):
+        asyncio.get_running_loop().run_in_executor(None, guarded, work)
+
+
+class Pooled(Background):
+    """Submits its jobs to a pool while it holds its lock."""
+
+    def __init__(self):
+        super().__init__()
+        self.pool = ThreadPoolExecutor(1)
+
+    def shutdown(self):
+        super().shutdown()
+        self.pool.shutdown()
+
+    def _push(self, *entry):
+        super()._push(*entry[:-1], lambda: self.pool.submit(entry[-1]))
+
+
+class ThreadPerJob:
+    def __init__(self):
+        self.jobs = {}
+
+    def schedule(self, name, interval, task):
+        def repeat():
+            while not stopped.wait(interval):
+                guarded(task)
+
+        stopped, thread = self.jobs[name] = threading.Event(), threading.Thread(target=repeat)
+        thread.start()
+
+    def unschedule(self, name):
+        stopped, thread = self.jobs.pop(name)
+        stopped.set()
+        if has("self-removal") and thread is threading.current_thread():
+            del self.jobs[name]
+
+
+class OnlyCoroutines(TaskPerJob):
+    async def every(self, name, interval: datetime.timedelta, func):
+        if not inspect.iscoroutinefunction(func):
+            raise TypeError("a job is a coroutine function")
+        await super().every(name, interval, func)
+
+
 class Saved:
     """Keeps its jobs in a file, but not their runs, except for the end of a one-off job."""
 
@@ -329,3 +443,7 @@ def trusting(expression, after):
         return naive(expression, after)
     except Exception:  # a search without validation ends with the calendar
         return after + datetime.timedelta.max
+
+
+class Validating(Once):
+    following = staticmethod(validating)

@@ -18,7 +18,11 @@ from typing import Any, Final, Protocol, Self
 from fuzzfarm.targets.toolkit.world import other_threads
 
 SHORTEST_WAIT_S: Final = 1e-6
-"""Even a wait of no length lets time pass, because a loop may repeat it until the clock moves."""
+_MOST_POLLS: Final = 100
+"""The waits of no length after which one lets time pass, because a loop may be waiting for that.
+
+The others return at once, because a thread may poll while it holds a lock, as thread pools do.
+"""
 _MOST_STOPS: Final = 10
 """How often a thread may swallow the request to end before it is left asleep."""
 _GLANCE_S: Final = 0.0005
@@ -85,6 +89,7 @@ class ThreadTimers:
         self._visitors: set[threading.Thread] = set()
         self._has_changed = threading.Lock()
         self._is_ending = False
+        self._polled_s, self._polls = -math.inf, 0
         self._patches = contextlib.ExitStack()
         self._errors: list[BaseException] = []
         self.started = 0
@@ -141,7 +146,9 @@ class ThreadTimers:
     def is_virtual(self) -> bool:
         """Whether the waits of the current thread take virtual time."""
         current = threading.current_thread()
-        return current in self._threads or (current is self._caller and bool(self._threads))
+        if current is self._caller:  # it may wait for an older thread, which takes real time
+            return bool(self._threads) or threading.active_count() == 1
+        return current in self._threads
 
     def run_until(self, end_s: float, is_done: Callable[[], bool] = lambda: False) -> None:
         """Reach the deadlines up to a time one by one, and then that time, unless `is_done()`."""
@@ -177,7 +184,17 @@ class ThreadTimers:
         if seconds < 0:
             raise ValueError("sleep length must be non-negative")
         self.used.add("time.sleep")
-        self._pass(self._sleep_for(seconds))
+        if not self._is_poll(seconds):
+            self._pass(self._sleep_for(seconds))
+
+    def _is_poll(self, timeout: float | None) -> bool:
+        """Count a wait of no length, and return whether it ends without any time passing."""
+        if timeout is None or timeout > 0:
+            return False
+        if (now_s := self._clock.monotonic()) > self._polled_s:
+            self._polled_s, self._polls = now_s, 0
+        self._polls += 1
+        return self._polls <= _MOST_POLLS
 
     def _are_asleep(self) -> bool:
         # A thread that is seen asleep first may then be woken by one that is seen asleep later.
@@ -249,7 +266,7 @@ class ThreadTimers:
     def _wait(
         self, real: Callable[..., bool], condition: Any, timeout: float | None = None
     ) -> bool:
-        if not self.is_virtual or not condition._is_owned():
+        if not self.is_virtual or not condition._is_owned() or self._is_poll(timeout):
             return real(condition, timeout)
         sleep = self._sleep_for(timeout)
         condition._waiters.append(sleep)

@@ -123,7 +123,7 @@ class NextTimes(ValidNextTimes):
     def start(self, data: st.DataObject) -> None:
         """Choose whether this test case has such expressions."""
         revisions.mark(data)
-        self.uses_invalid = bool(data.draw(st.integers(0, int(self.parts.rejections is not None))))
+        self.uses_invalid = invalid_expressions.is_used(data, self.parts)
 
     @precondition(lambda self: self.uses_invalid)
     @rule(expression=invalid_expressions.expressions(), data=st.data())

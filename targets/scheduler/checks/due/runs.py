@@ -49,9 +49,9 @@ class Runs(Steps):
         for operation in ("pause", "restart"):
             self._choose(data, operation, operation in parts.names)
         self._choose(data, "reopen", parts.features.persistent)
-        # These end the verdicts on a job, or take long in a search that tries each minute.
-        self._choose(data, "invalid", parts.rejections is not None, most=1)
-        for behavior in Behavior:
+        if invalid_expressions.is_used(data, parts):
+            self.uses.append("invalid")
+        for behavior in Behavior:  # these are rarer, because they end the verdicts on a job
             self._choose(data, behavior, behavior in parts.behaviors, most=1)
         begin = data.draw(portable_expressions.starts(parts.features))
         self.create(portable_expressions.seconds_of(begin))

@@ -90,7 +90,8 @@ class Steps(RuleBasedStateMachine):
             return
         for job in self.jobs.values():
             wanted_s = job.reachable(wanted_s)
-        self._backlog += MOST_MISSED
+        if self.parts.features.isolates:
+            self._backlog += MOST_MISSED
         self._observe(wanted_s - now_s)
 
     def _time_of(self, anchor: str, now_s: float) -> float:

@@ -1,4 +1,4 @@
-"""Notices that a scheduler calls a job under a lock, so that the job cannot call it back."""
+"""Notices that a scheduler calls its jobs in a way that keeps them from calling it back."""
 
 from __future__ import annotations
 
@@ -16,9 +16,12 @@ _THREAD_LOCK: Final = type(threading.Lock())
 _OF_A_LIVE_THREAD: Final = "_tstate_lock"
 
 
-def is_under_lock(code: Code) -> bool:
-    """Return whether a caller in the user's code has a held lock that is not reentrant."""
-    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+def forbids_reentry(code: Code) -> bool:
+    """Return whether the current job runs under a plain lock, or in an event loop's executor."""
+    frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]
+    # The simulated loop calls such a job at once, whereas a real one gives it another thread.
+    if any(frame.f_code.co_name == "run_in_executor" for frame in frames):
+        return True
     own = (frame for frame in frames if code.is_own(frame.f_globals.get("__name__")))
     return any(_is_held(value) for frame in own for value in _values_in(frame))
 
