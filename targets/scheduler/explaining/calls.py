@@ -30,6 +30,15 @@ _NOW_AS: Final = {
 }
 
 
+def name_in(run: object) -> str:
+    """Return the expression for the name in a variable `run`, or "" if that is the name."""
+    if isinstance(run, str):
+        return ""
+    if isinstance(run, tuple):
+        return next(f"run[{index}]" for index, it in enumerate(run) if isinstance(it, str))
+    return "run.name" if isinstance(getattr(run, "name", None), str) else "run.id"
+
+
 class CallWriter:
     """The writer of the calls of one story."""
 
@@ -91,8 +100,8 @@ class CallWriter:
             return f"job_{values['name']}"
         if role == "clock":
             return f"lambda: {_NOW_AS[self._parts.form].format(self._clock.now)}"
-        if role == "listener":
-            return "lambda name, *_: jobs[name]()"
+        if role == "listener" and self._parts.shape is not None:
+            return f"lambda run, *_: jobs[{name_in(self._parts.shape.announced) or 'run'}]()"
         value = given[role]
         if isinstance(value, datetime.datetime):
             return time_literal(value)

@@ -87,6 +87,10 @@ class VariableClock:
         seconds, self._now_s = now_s - self._now_s, now_s
         return self._passing(seconds)
 
+    def settling(self) -> list[str]:
+        """Return the statements that let tasks and threads react to a call."""
+        return []
+
     def _passing(self, _seconds: float) -> list[str]:
         moving = [f'frozen.move_to("{text_of(self._now_s)}")'] if self._use.reads_dates else []
         return [*self._assignment("now"), *moving]
@@ -126,6 +130,10 @@ class TimerClock(VariableClock):
             date=text_of(begin_s),
             more=tuple(patches.items()),
         )
+
+    def settling(self) -> list[str]:
+        """Return a wait that is too short to move a date."""
+        return ["await asyncio.sleep(1e-8)" if self.has_virtual_loop else "clock.advance(0)"]
 
     def _passing(self, seconds: float) -> list[str]:
         call = "await asyncio.sleep" if self.has_virtual_loop else "clock.advance"

@@ -71,7 +71,9 @@ def observe(parts: OwnParts, story: Sequence[Operation]) -> tuple[list[Outcome],
         starts = ("create", "next_time", "next_invalid")
         begins = [index for index, operation in enumerate(story) if operation.name in starts]
         for begin, end in zip(begins, [*begins[1:], len(story)], strict=True):
-            timeline = timeline_of(parts, story[begin].arguments[0], timeline_type)
+            begin_s = story[begin].arguments[0]
+            has_failures = any(operation.name == "behave" for operation in story)
+            timeline = timeline_of(parts, begin_s, timeline_type, has_failures=has_failures)
             with contextlib.suppress(Exception), timeline:  # closing may be what fails
                 outcomes += _outcomes(parts, story[begin:end], timeline)
     return outcomes, use

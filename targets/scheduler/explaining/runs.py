@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
-from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
+from fuzzfarm.targets.scheduler.explaining.calls import CallWriter, name_in
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
 from fuzzfarm.targets.scheduler.explaining.observing import Outcome, values_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior
@@ -90,7 +90,7 @@ class RunsWriter:
     def _tick(self, call: str) -> str:
         if self._run is not None and self._may_be_none:
             call = f"({call} or [])"
-        if self._run is not None and (name := _name_in(self._run)):
+        if self._run is not None and (name := name_in(self._run)):
             return f"[{name} for run in {call}]"
         return f"list({call})" if self._is_lazy else call
 
@@ -200,15 +200,6 @@ def _returned(tick: Outcome) -> list[object]:
     """Return the objects that a tick has returned for its runs."""
     items = tick.calls[1].value if len(tick.calls) > 1 else []
     return items if isinstance(items, list) and tick.runs else []
-
-
-def _name_in(run: object) -> str:
-    """Return the expression for the name in a variable `run`, or "" if that is the name."""
-    if isinstance(run, str):
-        return ""
-    if isinstance(run, tuple):
-        return next(f"run[{index}]" for index, it in enumerate(run) if isinstance(it, str))
-    return "run.name" if isinstance(getattr(run, "name", None), str) else "run.id"
 
 
 def _words(fewest: int, most: int | None) -> str:

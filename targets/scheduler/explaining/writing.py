@@ -48,7 +48,10 @@ class StoryWriter:
         """
         steps = [*map(Step, self.clock.opening)]
         for index, operation in enumerate(self._story):
-            steps += map(Step, self.clock.advance(operation.arguments[0]))
+            waiting = self.clock.advance(operation.arguments[0])
+            if index > 1 and not waiting and self._story[index - 1].name != "behave":
+                waiting = self.clock.settling()
+            steps += map(Step, waiting)
             steps += self.subject.preparation(operation)
             if index == count:
                 break

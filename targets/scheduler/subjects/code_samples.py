@@ -208,6 +208,7 @@ class _Trial:
             life=scheduler.instance.life,
             has_threads=has_threads or shape.has_threads,
             has_callbacks=scheduler.has_called,
+            announced=scheduler.announced,
             awaits_callbacks=scheduler.has_awaited,
             forbids_reentry=scheduler.forbids_reentry or shape.forbids_reentry,
         )

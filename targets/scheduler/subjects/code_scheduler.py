@@ -51,6 +51,8 @@ class Shape:
     forbids_reentry: bool = False
     """Whether a job cannot safely call the scheduler."""
     waits_one_interval: bool = False
+    announced: object = ""
+    """An example of the name or the job that the callback for all jobs gets."""
 
 
 class OwnScheduler:
@@ -71,6 +73,8 @@ class OwnScheduler:
         self.has_failed_removal = False
         """Whether there has been such an exception."""
         self._has_failed_job = False
+        self.announced: object = ""
+        """The last argument of the callback for all jobs."""
         self.has_called = self.has_awaited = False
         """Whether a callback has been called, and whether its result has been awaited."""
         if open_instance is not None:
@@ -87,10 +91,14 @@ class OwnScheduler:
         values = {
             "now": self._now(),
             "clock": lambda: in_form(self._now(), shape.form),
-            "listener": lambda job, *_, **__: self._run(_name_in(job)),
+            "listener": self._listen,
         }
         given = converted(values, shape.constructor, shape.form)
         return shape.constructor.bind(shape.code.function, given)
+
+    def _listen(self, job: object, *_: object, **__: object) -> _Result:
+        self.announced = job
+        return self._run(_name_in(job))
 
     def _create(self, *arguments: object, **keywords: object) -> object:
         """Call the class with the current time, which differs when it is reopened."""
@@ -182,7 +190,7 @@ class OwnScheduler:
         Raise the first exception of a task or a thread, unless a job has raised it on purpose.
         """
         timeline = self._timeline
-        if not self._shape.is_asynchronous and not self._shape.has_threads:
+        if not self._shape.is_asynchronous and not timeline.has_started_threads:
             timeline.wait(seconds)
         else:
             most_timers, stretch_s = timeline.timer_count + MOST_TIMERS, _FIRST_STRETCH_S

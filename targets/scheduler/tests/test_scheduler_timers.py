@@ -7,7 +7,8 @@ import pytest
 
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import seconds_of
 from fuzzfarm.targets.scheduler.interface import Behavior
-from fuzzfarm.targets.scheduler.tests import samples, timers
+from fuzzfarm.targets.scheduler.tests import samples, timers, wrapped
+from fuzzfarm.targets.scheduler.tests.playing import play_on
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import findings, machine_findings, machines
 from fuzzfarm.targets.tests.machine_findings import machine_of, played
@@ -26,7 +27,7 @@ REMOVE = ("remove_job", "a")
 DUE = ("tick_on_time", "a")
 LATER = ("tick", ("now", 400))
 PERSISTENT = "persistent=true"
-OTHER_NAMES = "methods.add_interval=plan&methods.remove=forget&methods.run_due=step"
+OTHER_NAMES = "methods=add_interval:plan,remove:forget,run_due:step"
 
 CORRECT = [
     *((code, "grace=1") for code in (timers.LoopTimers, timers.TimersAndTick, timers.TaskPerJob)),
@@ -37,10 +38,12 @@ CORRECT = [
     (timers.Events, "missed=all&isolates=true"),
     (timers.Intervals, "missed=once&isolates=true"),
     (timers.Batches, "missed=once&isolates=true"),
+    (timers.Retries, "missed=once"),
     (timers.OtherNames, OTHER_NAMES),
     (timers.Saved, PERSISTENT),
 ]
 WRONG = [
+    (wrapped.Jobs, "zones=true", "due-is-late", [CRON, DUE], "runs"),
     (timers.LoopTimers, "", "remove", [CRON, REMOVE, LATER], "inactive"),
     (timers.LoopTimers, "", "first-only", [CRON, LATER], "timers"),
     (timers.LoopTimers, "", "in-timer", [CRON, LATER], ""),
@@ -91,13 +94,7 @@ def story_of(code, steps):
 
 
 def play(code, declarations, steps):
-    state = machine_of("scheduler", code, declarations)[0]()
-    try:
-        for name, *arguments in story_of(code, steps):
-            getattr(state, name)(*arguments)
-    finally:
-        state.teardown()
-    return state
+    return play_on(machine_of("scheduler", code, declarations)[0], story_of(code, steps))
 
 
 @pytest.mark.parametrize("examples", [4, pytest.param(100, marks=pytest.mark.nightly)])
@@ -139,8 +136,16 @@ def test_each_bug_has_a_session_and_a_test_that_fails_until_it_is_fixed(tmp_path
         (timers.Batches, "", [("add_interval", "a", 1), LATER]),
         (timers.RejectsReentry, "", [INTERVAL, REMOVES_ITSELF, DUE, DUE]),
         (timers.Pooled, "", [INTERVAL, SECOND, DUE, REMOVE]),
+        (timers.Retries, "", [INTERVAL, SECOND, FAILS, DUE, DUE]),
     ],
-    ids=["run-before-removal", "error-ends-ticks", "limit", "no-reentry", "pool-under-lock"],
+    ids=[
+        "run-before-removal",
+        "error-ends-ticks",
+        "limit",
+        "no-reentry",
+        "pool-under-lock",
+        "retry",
+    ],
 )
 def test_a_design_is_no_finding(code, bug, steps, monkeypatch):
     monkeypatch.setenv("CRON_BUG", bug)
@@ -203,7 +208,7 @@ def test_each_instance_is_closed_and_its_folder_removed_even_after_a_failure(mon
     ("code", "declarations", "message"),
     [
         (timers.OtherNames, "", 'set methods = { add = "NAME" }'),
-        (timers.Intervals, "methods.run_due=step", "methods.run_due names 'step'"),
+        (timers.Intervals, "methods=run_due:step", "methods.run_due names 'step'"),
         (timers.Intervals, PERSISTENT, "a job's callback cannot be saved"),
         (samples.Once, PERSISTENT, "no parameter such as `folder` or `path`"),
     ],

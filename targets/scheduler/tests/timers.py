@@ -334,6 +334,15 @@ class RejectsReentry(Batches):
         self.is_calling = False
 
 
+class Retries(Batches):
+    def _call(self, work):
+        try:
+            work()
+        except Exception:
+            time.sleep(600)
+            work()
+
+
 class InExecutor(Batches):
     def _call(self, work):
         asyncio.get_running_loop().run_in_executor(None, guarded, work)

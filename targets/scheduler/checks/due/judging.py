@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import math
 from collections.abc import Mapping, Sequence
+from typing import Final
 
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
@@ -13,6 +14,9 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Run
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule, depends_on
+
+_MARGIN_S: Final = 0.5
+"""A script counts the runs this much later, because it would race with a timer of the same time."""
 
 
 class WrongRunsError(Exception):
@@ -89,14 +93,14 @@ class Judge:
 
     def _judge(self, run: Run) -> None:
         name, at_s = run.name, run.at_s
-        self._require_active(name, look_s=math.floor(at_s) + 1)
+        self._require_active(name, look_s=at_s + _MARGIN_S)
         job = self.jobs[name]
         if self._has_timers:
             self._require_punctual(name, at_s)
         job.advance(at_s)
         if job.is_judged and not self._takes(job, at_s):
             next_s = job.next_due(at_s) or math.inf
-            look_s = min(math.floor(at_s) + 1, (at_s + next_s) / 2)
+            look_s = min(at_s + _MARGIN_S, (at_s + next_s) / 2)
             verdict = Verdict(name, 0, self._totals[name])
             violation = _extra(name, job, verdict, "no run", f"a run at {text_of(at_s)}")
             raise WrongRunsError(_rule_of(job), violation, job, look_s)
@@ -140,7 +144,7 @@ class Judge:
             actual="no run",
             facts=Verdict(name, self._totals[name] + 1, None),
         )
-        look_s = max(due_s, job.excused_s) + max(grace_s, 0.5)
+        look_s = max(due_s, job.excused_s) + grace_s + _MARGIN_S
         raise WrongRunsError(rules.TIMERS, violation, job, look_s)
 
 

@@ -76,7 +76,8 @@ class Steps(RuleBasedStateMachine):
     def create(self, begin_s: float) -> None:
         """Create the scheduler at this time."""
         assert self.parts.scheduler is not None
-        self.timeline = self.cleanup.enter_context(timeline_of(self.parts, begin_s))
+        timeline = timeline_of(self.parts, begin_s, has_failures=True)
+        self.timeline = self.cleanup.enter_context(timeline)
         self.log.add("create", begin_s)
         self.scheduler = self.parts.scheduler(self.timeline)
 
@@ -244,6 +245,9 @@ class Steps(RuleBasedStateMachine):
             self._observe()
             return
         called = self.scheduler.take_runs()
+        if self.timeline.time() > now_s and any(it.behavior is Behavior.FAILS for it in called):
+            for job in self.jobs.values():  # a wait before a retry has left the tick no one time
+                job.fail()
         if is_complete and not (runs or called):
             self._backlog = 0
         if called:
