@@ -5,6 +5,7 @@ A revised machine therefore marks its test cases, and names the machine that rep
 
 - Its only `initialize` rule takes `data=st.data()`, and begins with `mark(data)`.
 - Its class attribute `former` is the machine class with the old rules and their old strategies.
+- That class sets `has_frozen_rules`, so that a change to its helpers is not taken for an edit.
 """
 
 from __future__ import annotations

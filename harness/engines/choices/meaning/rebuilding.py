@@ -33,6 +33,8 @@ class Supplier:
         self._step = Step()
         self._draws: list[Value] = []
         self._has_same_draw_sites = self._has_same_rules = True
+        self._is_frozen = False
+        """Whether the machine keeps the rules of a release, however its helpers have changed."""
         self._variables: dict[str, object] = {}
         self._missing: set[str] = set()
         """The variables that got no value, because their rules now return fewer."""
@@ -45,7 +47,7 @@ class Supplier:
         """Return the arguments of the next step. Each parameter has a function that draws one."""
         self._step = step = self._steps.popleft() if self._steps else Step()
         self._draws = [*step.draws]
-        self._has_same_draw_sites = step.draw_sites == now.draw_sites
+        self._has_same_draw_sites = self._is_frozen or step.draw_sites == now.draw_sites
         stored = {value.name: value for value in step.arguments}
         gone = [value for value in step.arguments if value.name not in parameters]
         arguments = {}
@@ -93,6 +95,7 @@ class Supplier:
     def choose_rule(self, machine: Any, step_of: Callable[[Any], Step]) -> bool:
         """Find the rule for the next stored step, and return whether there is one."""
         rules = inspection.next_rules(machine)
+        self._is_frozen = getattr(machine, "has_frozen_rules", False)
         while self._steps:
             step = self._steps[0]
             found = [rule for rule in rules if rule.function.__name__ == step.rule]
@@ -112,7 +115,7 @@ class Supplier:
 
     def _is_possible(self, step: Step, rule: Any, machine: Any, now: Step) -> bool:
         """Return whether a step can be made. A fix may rule it out, but an edit must not."""
-        self._has_same_rules &= now.code == step.code
+        self._has_same_rules &= self._is_frozen or now.code == step.code
         has_arguments = self._missing.isdisjoint(value.source for value in step.arguments)
         if has_arguments and all(holds(machine) for holds in rule.preconditions):
             return True
