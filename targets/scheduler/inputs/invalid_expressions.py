@@ -18,7 +18,7 @@ _MOST_DIGITS: Final = 4
 """A parser may expand a range before it tests the bounds, which is slow only for huge numbers."""
 _FRAGMENTS: Final = st.sampled_from([text for text in invalid_fragments.WRONG if len(text) < 30])
 _VALID: Final = portable_expressions.jobs(Features()).map(lambda job: job[0].split())
-_ONE_IN: Final = 8
+_ONE_IN: Final = 4
 
 
 def is_used(data: st.DataObject, parts: Parts) -> bool:

@@ -17,6 +17,8 @@ pytestmark = pytest.mark.integration
 
 STORED = json.loads(pathlib.Path(__file__).with_name("stored_crashes.json").read_text())
 """Crashes from a release in which this target's modules had other names."""
+STORED_DUE = json.loads(pathlib.Path(__file__).with_name("stored_due_crashes.json").read_text())
+"""Crashes of `CRON`, without their frames, from version 0.2, whose machines had fewer rules."""
 CRON = """from datetime import timedelta
 
 RANGES = ((0, 59), (0, 23), (1, 31), (1, 12), (0, 6))
@@ -60,6 +62,26 @@ class Scheduler:
         for name in names:
             self.add(name, self.jobs[name][0], now)
         return names
+
+
+class Pausing(Scheduler):
+    paused = frozenset()
+
+    def pause(self, name):
+        self.paused |= {name}
+
+    def resume(self, name):
+        self.paused -= {name}
+
+    def remove(self, name):
+        super().remove(name)
+        self.resume(name)
+
+    def restart(self):
+        self.paused = frozenset(self.paused)
+
+    def run_due(self, now):
+        return [name for name in super().run_due(now) if name not in self.paused]
 """
 WITHOUT_FUZZFARM = (
     "import sys, runpy; sys.modules['fuzzfarm'] = None; "
@@ -113,3 +135,36 @@ def test_a_crash_of_an_earlier_release_keeps_its_id(tmp_path, crash, has_choices
     fixed = farm.fuzz("replay", crash, example["selection"].partition("+")[0])
     assert fixed.code == 0, fixed.stdout + fixed.stderr
     assert "changed" not in fixed.stdout + fixed.stderr
+
+
+def farm_with_bug(folder, name):
+    (folder / "jobs.py").write_text(CRON.replace(*STORED_DUE[name]["bug"]))
+    return Farm(folder / "home", folder)
+
+
+@pytest.mark.core_cases("Pausing")
+@pytest.mark.parametrize("name", STORED_DUE)
+def test_a_crash_of_the_former_machine_replays_until_it_is_fixed(tmp_path, name):
+    farm, facts = farm_with_bug(tmp_path, name), STORED_DUE[name]["facts"]
+    folder = tmp_path / "home/crashes" / facts["id"]
+    folder.mkdir(parents=True)
+    (folder / "input").write_bytes(bytes.fromhex(STORED_DUE[name]["input"]))
+    (folder / "trace.txt").write_text("")
+    (folder / "crash.json").write_text(json.dumps(facts))
+
+    done = farm.fuzz("replay", facts["id"])
+    assert "this failure matches the stored crash" in done.stdout, done.stdout + done.stderr
+    (tmp_path / "jobs.py").write_text(CRON)
+    fixed = farm.fuzz("replay", facts["id"])
+    assert fixed.code == 0, fixed.stdout + fixed.stderr
+
+
+def test_a_corpus_of_the_former_machine_finds_its_crash_under_the_same_id(tmp_path):
+    farm, stored = farm_with_bug(tmp_path, "Pausing"), STORED_DUE["Pausing"]
+    data, corpus = bytes.fromhex(stored["input"]), tmp_path / "home/corpus/scheduler/due"
+    corpus.mkdir(parents=True)
+    (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
+
+    farm.fuzz("run", "scheduler@jobs:Pausing", "--executions", "1", "--jobs", "1")
+
+    assert list(farm.crashes) == [stored["facts"]["id"]]

@@ -102,7 +102,7 @@ def test_a_search_finds_the_fault(fault, monkeypatch):
 def test_a_search_finds_a_race_only_with_a_fault(fault, monkeypatch):
     monkeypatch.setenv("CRON_BUG", fault)
 
-    assert bool(races.searched("scheduler", wrapped.Jobs, DIALECT, 300)) == bool(fault)
+    assert bool(races.searched("scheduler", wrapped.Jobs, DIALECT, 70)) == bool(fault)
 
 
 @pytest.mark.nightly

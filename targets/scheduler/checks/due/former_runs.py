@@ -19,6 +19,8 @@ _MOSTLY_NOW: Final = st.just(("now", 0)) | _WHEN
 class FormerRuns(Steps):
     """A machine that changes cron jobs and ticks."""
 
+    has_frozen_rules = True
+
     @initialize(data=st.data())
     def start(self, data: st.DataObject) -> None:
         """Create a scheduler, and add the first jobs."""

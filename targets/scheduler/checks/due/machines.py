@@ -15,7 +15,7 @@ def machine(subject: Cron | Parts) -> type[RuleBasedStateMachine]:
     parts = subject if isinstance(subject, Parts) else subject.parts
     assert parts is not None, "the check applies only to subjects with these parts"
     if parts.scheduler is None:
-        former = type("NextTimes", (ValidNextTimes,), {"parts": parts})
+        former = type("NextTimes", (ValidNextTimes,), {"parts": parts, "has_frozen_rules": True})
         return type("NextTimes", (NextTimes,), {"parts": parts, "former": former})
     if "add" not in parts.names:  # the former machine had only cron jobs
         return type("Runs", (Runs,), {"parts": parts})
