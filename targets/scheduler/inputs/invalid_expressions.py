@@ -34,7 +34,9 @@ def is_used(data: st.DataObject, parts: Parts) -> bool:
 @functools.cache
 def expressions() -> st.SearchStrategy[str]:
     """Return a strategy for a valid expression with one change. Some dialect may still read it."""
-    return st.one_of(_at_a_bound(), _impossible(), _with_fragment(), _with_other_length())
+    return st.one_of(
+        _at_a_bound(), _impossible(), _with_wrong_step(), _with_fragment(), _with_other_length()
+    )
 
 
 def is_impossible(expression: str) -> bool:
@@ -68,6 +70,15 @@ def _at_a_bound(draw: st.DrawFn) -> str:
     wrong = draw(st.just("0") | st.sampled_from(beyond))
     template = draw(st.sampled_from(invalid_fragments.DAMAGES))
     fields[index] = template.format(draw(st.integers(field.low, field.high)), wrong)
+    return " ".join(fields)
+
+
+@st.composite
+def _with_wrong_step(draw: st.DrawFn) -> str:
+    """Give a field a step that does not advance, that is missing, or that exceeds every field."""
+    fields, index = draw(_VALID), draw(st.integers(0, len(FIVE) - 1))
+    step = draw(st.sampled_from(("0", "-1", "", "100")))
+    fields[index] = f"{fields[index].partition('/')[0]}/{step}"
     return " ".join(fields)
 
 
