@@ -16,8 +16,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitErro
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
-from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
+from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
 

@@ -104,7 +104,8 @@ class Runs(Steps):
         else:
             delay_s = data.draw(_LENGTHS_S | st.sampled_from((0, -1, -3600)))
             self.add_once(name, delay_s, data.draw(portable_expressions.zones(features)))
-        if self.behaviors and data.draw(st.booleans()) and name in self.present:
+        is_unusual = data.draw(st.booleans())
+        if is_unusual and self.behaviors and name in self.present:
             self._change_callback(name, data)
 
     @precondition(lambda self: "invalid" in self.uses and self.free)
