@@ -169,6 +169,27 @@ def test_jobs_do_only_what_the_scheduler_allows(code, declarations, behaviors):
     assert machine_of("scheduler", code, declarations)[1].behaviors == behaviors
 
 
+class RunsOnResume(timers.LoopTimers):
+    def add(self, name, expression, callback):
+        self.job = (name, expression, callback)
+        super().add(*self.job)
+
+    def pause(self, name):
+        self.remove(name)
+
+    def resume(self, name):
+        _, expression, callback = self.job
+        self.add(name, expression, callback)
+        callback()
+
+
+def test_a_resumed_timer_may_repeat_a_run_only_at_its_exact_time():
+    toggles = [("toggle_job", "a")] * 2
+    play(RunsOnResume, "", [CRON, ("wait", ("now", 90)), *toggles])
+    with pytest.raises(Violation, match="runs although no run is due"):
+        play(RunsOnResume, "", [CRON, ("wait", ("now", 91)), *toggles])
+
+
 class Impatient(samples.Once):
     def runs(self, due, now):
         return (now - due).total_seconds() <= 1

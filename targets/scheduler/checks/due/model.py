@@ -256,6 +256,10 @@ class CronJob(_SlotJob):
         """Yield the slots after a time in order."""
         return slots(self.expression, self.zone, self.features, after_s)
 
+    def rearm(self) -> None:
+        """Allow a new timer to repeat a run of this instant, which a real clock has left behind."""
+        self.spare += next(self.slots_after(self.until_s - EARLY_S)).at_s <= self.until_s
+
     def reopen(self, *, is_closed: bool) -> None:
         """Allow a scheduler that saves only its jobs to begin as if they had just been added."""
         super().reopen(is_closed=is_closed)

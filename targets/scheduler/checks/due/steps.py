@@ -179,6 +179,8 @@ class Steps(RuleBasedStateMachine):
         job.advance(self.timeline.time())
         job.is_paused = not job.is_paused
         job.excuse()
+        if self.parts.has_timers and isinstance(job, CronJob) and not job.is_paused:
+            job.rearm()
         self._observe()
 
     def _change(self, operation: str, name: str, *more: object) -> None:
