@@ -45,6 +45,8 @@ class Outcome:
     """How often the tick was made, because an exception has ended it."""
     totals: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """The number of calls of each job's callback so far."""
+    has_failed_removal: bool = False
+    """Whether a job has so far got an exception when it removed itself."""
     instance: object = None
     line: SourceLine | None = None
 
@@ -69,7 +71,9 @@ def observe(parts: OwnParts, story: Sequence[Operation]) -> tuple[list[Outcome],
         starts = ("create", "next_time", "next_invalid")
         begins = [index for index, operation in enumerate(story) if operation.name in starts]
         for begin, end in zip(begins, [*begins[1:], len(story)], strict=True):
-            timeline = timeline_of(parts, story[begin].arguments[0], timeline_type)
+            begin_s = story[begin].arguments[0]
+            has_failures = any(operation.name == "behave" for operation in story)
+            timeline = timeline_of(parts, begin_s, timeline_type, has_failures=has_failures)
             with contextlib.suppress(Exception), timeline:  # closing may be what fails
                 outcomes += _outcomes(parts, story[begin:end], timeline)
     return outcomes, use
@@ -93,6 +97,7 @@ def _outcomes(parts: OwnParts, story: Sequence[Operation], timeline: Timeline) -
         called = [run.name for run in scheduler.take_runs()]
         outcome.runs = called or outcome.runs
         outcome.totals = outcomes[-1].totals + collections.Counter([*earlier, *called])
+        outcome.has_failed_removal = scheduler.has_failed_removal
         outcomes.append(outcome)
     return outcomes
 

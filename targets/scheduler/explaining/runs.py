@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
-from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
+from fuzzfarm.targets.scheduler.explaining.calls import CallWriter, name_in
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
 from fuzzfarm.targets.scheduler.explaining.observing import Outcome, values_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior
@@ -39,6 +39,8 @@ class RunsWriter:
         self._callbacks: dict[str, Behavior | None] = {}
         self._instance = sampled[0].instance
         self._may_have_run = False
+        self.collects_errors = False
+        """Whether a job that removes itself adds the exception of that call to `errors`."""
         ticks = [] if self._shape.has_callbacks else sampled[2:]
         results = [tick.calls[0].value for tick in ticks]
         self._may_be_none = any(result is None for result in results)
@@ -55,7 +57,7 @@ class RunsWriter:
         """Return a story that shows how the scheduler reports no run, and a run."""
         kind = next(operation for operation in ADDING if operation in parts.names)
         step = "run_due" if "run_due" in parts.names else "look"
-        delays_s = (0, *TICKS_S[kind][: 3 if parts.has_timers else None])
+        delays_s = (0, *TICKS_S[kind][: 5 if parts.has_timers else None])
         return [
             Operation("create", (SAMPLE_S,)),
             Operation(kind, (SAMPLE_S, "a", *_SAMPLE_TIMING[kind])),
@@ -88,7 +90,7 @@ class RunsWriter:
     def _tick(self, call: str) -> str:
         if self._run is not None and self._may_be_none:
             call = f"({call} or [])"
-        if self._run is not None and (name := _name_in(self._run)):
+        if self._run is not None and (name := name_in(self._run)):
             return f"[{name} for run in {call}]"
         return f"list({call})" if self._is_lazy else call
 
@@ -124,7 +126,8 @@ class RunsWriter:
         if operation.name in ("create", "reopen", "close"):
             return [*map(Step, call.splitlines())]
         is_past = operation.name == "add_once" and operation.arguments[2] <= 0
-        if operation.name == "add_invalid" or is_past:
+        is_rejected = operation.name in ADDING and isinstance(outcome.calls[0].value, Exception)
+        if operation.name == "add_invalid" or is_past or is_rejected:
             return [Step(_suppressing(call))]
         result = outcome.calls[0].value
         if operation.name == "restart" and isinstance(result, self._parts.code.function):
@@ -152,10 +155,13 @@ class RunsWriter:
         if behavior is Behavior.FAILS:
             return [Step(f'{effect} = RuntimeError("the job fails")')]
         removal = self._calls.method("remove", values_of(operation))
-        if not removal.startswith("await"):
+        keyword = "async def" if removal.startswith("await") else "def"
+        if self.collects_errors:  # the scheduler may swallow the exceptions of its jobs
+            removal = f"try:\n    {removal}\nexcept Exception as error:\n    errors.append(error)"
+        elif keyword == "def":
             return [Step(f"{effect} = lambda *_: {removal}")]
         return [
-            Step(f"async def remove_{name}(*_):\n    {removal}"),
+            Step("\n".join([f"{keyword} remove_{name}(*_):", *indented([removal])])),
             Step(f"{effect} = remove_{name}"),
         ]
 
@@ -194,15 +200,6 @@ def _returned(tick: Outcome) -> list[object]:
     """Return the objects that a tick has returned for its runs."""
     items = tick.calls[1].value if len(tick.calls) > 1 else []
     return items if isinstance(items, list) and tick.runs else []
-
-
-def _name_in(run: object) -> str:
-    """Return the expression for the name in a variable `run`, or "" if that is the name."""
-    if isinstance(run, str):
-        return ""
-    if isinstance(run, tuple):
-        return next(f"run[{index}]" for index, it in enumerate(run) if isinstance(it, str))
-    return "run.name" if isinstance(getattr(run, "name", None), str) else "run.id"
 
 
 def _words(fewest: int, most: int | None) -> str:

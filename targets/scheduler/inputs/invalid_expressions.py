@@ -11,19 +11,32 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE
 from fuzzfarm.targets.scheduler.inputs import invalid_fragments, portable_expressions
-from fuzzfarm.targets.scheduler.interface import Features
+from fuzzfarm.targets.scheduler.interface import Features, Parts
 
 _LEAP_YEAR: Final = 2024
 _MOST_DIGITS: Final = 4
 """A parser may expand a range before it tests the bounds, which is slow only for huge numbers."""
 _FRAGMENTS: Final = st.sampled_from([text for text in invalid_fragments.WRONG if len(text) < 30])
 _VALID: Final = portable_expressions.jobs(Features()).map(lambda job: job[0].split())
+_ONE_IN: Final = 4
+
+
+def is_used(data: st.DataObject, parts: Parts) -> bool:
+    """Draw whether a test case has such expressions.
+
+    Few do, because a search that fails takes long, and a hang keeps a run from other findings.
+    Half of them do if `validates` asks for them, so that a short trial of it means something.
+    """
+    drawn = data.draw(st.integers(1, 1 if parts.rejections is None else _ONE_IN))
+    return drawn > _ONE_IN // 2 if parts.features.validates else drawn == _ONE_IN
 
 
 @functools.cache
 def expressions() -> st.SearchStrategy[str]:
     """Return a strategy for a valid expression with one change. Some dialect may still read it."""
-    return st.one_of(_at_a_bound(), _impossible(), _with_fragment(), _with_other_length())
+    return st.one_of(
+        _at_a_bound(), _impossible(), _with_wrong_step(), _with_fragment(), _with_other_length()
+    )
 
 
 def is_impossible(expression: str) -> bool:
@@ -57,6 +70,15 @@ def _at_a_bound(draw: st.DrawFn) -> str:
     wrong = draw(st.just("0") | st.sampled_from(beyond))
     template = draw(st.sampled_from(invalid_fragments.DAMAGES))
     fields[index] = template.format(draw(st.integers(field.low, field.high)), wrong)
+    return " ".join(fields)
+
+
+@st.composite
+def _with_wrong_step(draw: st.DrawFn) -> str:
+    """Give a field a step that does not advance, that is missing, or that exceeds every field."""
+    fields, index = draw(_VALID), draw(st.integers(0, len(FIVE) - 1))
+    step = draw(st.sampled_from(("0", "-1", "", "100")))
+    fields[index] = f"{fields[index].partition('/')[0]}/{step}"
     return " ".join(fields)
 
 
