@@ -1,4 +1,4 @@
-"""`fuzz bench subjects`: the mutation score of the parser targets on real packages."""
+"""`fuzz bench subjects`: the mutation score of the built-in targets on real packages."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class _Options:
 )
 @click.option("--home", type=pathlib.Path, metavar="DIR", help="Install the packages below DIR.")
 def command(**given: Any) -> int:
-    """Count the one-line faults in real parsers that fail the gate.
+    """Count the one-line faults in real packages that fail the gate.
 
     \b
     Examples:

@@ -1,1 +1,1 @@
-"""`fuzz bench subjects`: the share of one-line faults in real parsers that fail the gate."""
+"""`fuzz bench subjects`: the share of one-line faults in real packages that fail the gate."""

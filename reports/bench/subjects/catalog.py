@@ -25,6 +25,10 @@ class Driver(enum.StrEnum):
     FEED = "feed"
     STREAM = "stream"
     ASYNCIO = "asyncio"
+    CALLS = "calls"
+    ASYNC_CALLS = "async-calls"
+    CLUSTER = "cluster"
+    """These three read the bytes as a history of calls."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -51,11 +55,24 @@ class Package:
     tests: str = ""
     """The tests of the mutated files in the source distribution, if they run without a server."""
     test_needs: Sequence[str] = ()
+    calls: Sequence[str] = ()
+    """The expressions that histories consist of. `histories` defines the names in them."""
+    features: Mapping[str, object] = dataclasses.field(default_factory=dict)
+    """The settings that a maintainer would declare, because no run can learn them."""
+
+    def __post_init__(self) -> None:
+        if bool(self.calls) != (self.driver in (Driver.CALLS, Driver.ASYNC_CALLS, Driver.CLUSTER)):
+            problem = "takes no" if self.calls else "needs"
+            raise ValueError(f"the driver of {self.name} {problem} `calls`")
 
     @property
     def pin(self) -> str:
         """The requirement for this release."""
         return f"{self.name}=={self.version}"
+
+    def is_rejection(self, error: BaseException) -> bool:
+        """Return whether a plain harness ignores an error."""
+        return any(kind.__name__ in self.rejections for kind in type(error).__mro__)
 
 
 class FrozenFault(NamedTuple):

@@ -9,6 +9,7 @@ import pkgutil
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
+from fuzzfarm.reports.bench.subjects import histories
 from fuzzfarm.reports.bench.subjects.catalog import Driver, Package
 
 FILES: Final = (
@@ -34,6 +35,8 @@ def make_site(folder: pathlib.Path) -> pathlib.Path:
 
 def load(package: Package, root: str) -> Drive:
     """Import the code, and return a function that yields its results for an input."""
+    if package.calls:
+        return histories.load(package)
     code = pkgutil.resolve_name(package.code)
     owner: Any = None
     if package.driver in (Driver.STREAM, Driver.ASYNCIO):
@@ -61,11 +64,6 @@ def load(package: Package, root: str) -> Drive:
                 yield from (loop.run_until_complete(code(reader)) for _ in range(VALUES))
 
     return drive
-
-
-def is_rejection(package: Package, error: BaseException) -> bool:
-    """Return whether a plain harness ignores an error."""
-    return any(kind.__name__ in package.rejections for kind in type(error).__mro__)
 
 
 class _Stream(io.BytesIO):

@@ -93,7 +93,11 @@ class Bench:
         for key, _ in frozen:
             gate = self._verdict(project, key, known[key], Tool.GATE, 0.0)
             verdicts.append(gate._replace(is_subtle=screening.is_subtle(project, known[key])))
-            applies = {Tool.DIFF: not gate.is_caught, Tool.TESTS: bool(package.tests)}
+            applies = {
+                Tool.DIFF: not gate.is_caught,
+                Tool.TESTS: bool(package.tests),
+                Tool.ATHERIS: not package.calls,
+            }
             for tool in self.tools:
                 if applies.get(tool, True):
                     verdicts.append(self._verdict(project, key, known[key], tool, gate.cpu_s))
@@ -105,7 +109,8 @@ class Bench:
         saved, log = project.folder.with_name("saved.toml"), project.folder.with_name("save.log")
         if not saved.exists():
             options = ("--save", "--seed", "1", "--executions", str(SAVE_EXECUTIONS))
-            arguments = ["run", f"{package.target}@{package.code}", *options, *_ONE_WORKER]
+            selection = package.target if package.features else f"{package.target}@{package.code}"
+            arguments = ["run", selection, *options, *_ONE_WORKER]
             with temporary_folder("fuzzfarm-state-") as home:
                 self._run(project, arguments, home, log)
             if "[tool.fuzzfarm" not in settings.read_text("utf-8"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import logging
 import multiprocessing
 import pathlib
 import signal
@@ -16,11 +17,13 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.subjects import drivers
+from fuzzfarm.reports.bench.subjects.catalog import Driver
 from fuzzfarm.reports.bench.subjects.projects import Project
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import snapshot
 from fuzzfarm.targets.support import deadlines
 
 HANG_S: Final = 1.0
+CLUSTER_HANG_S: Final = 20.0
 MEMORY_MIB: Final = 512
 SILENCE_S: Final = deadlines.scaled(60.0)
 """The wall time after which a process that sends nothing is ended."""
@@ -67,6 +70,7 @@ def _send_all(
     limits.die_with_parent()
     limits.limit_unwatched_memory(MEMORY_MIB)
     signal.signal(signal.SIGVTALRM, _interrupt)
+    logging.disable()  # faulty stores and nodes log thousands of errors
     _prefer(project.import_path)
     package = project.package
     files = {str(project.folder / file): file for file in package.mutated}
@@ -78,6 +82,7 @@ def _send_all(
         lines.add((files[frame.f_code.co_filename], frame.f_lineno))
         return trace
 
+    hang_s = CLUSTER_HANG_S if package.driver is Driver.CLUSTER else HANG_S
     drive = None
     for data in inputs:
         lines.clear()
@@ -86,12 +91,12 @@ def _send_all(
         began_s = time.process_time()
         try:
             drive = drive or drivers.load(package, str(root))
-            signal.setitimer(signal.ITIMER_VIRTUAL, HANG_S)
+            signal.setitimer(signal.ITIMER_VIRTUAL, hang_s)
             sys.settrace(trace if traces else None)
             results.extend(snapshot(result) for result in drive(data))
         except (Exception, _Hang) as error:  # any error is the outcome of the input
             results.append(type(error).__name__)
-            is_crash = not drivers.is_rejection(package, error)
+            is_crash = not package.is_rejection(error)
         sys.settrace(None)
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
         digest = hashlib.sha256(ascii(results).encode()).hexdigest()

@@ -29,7 +29,7 @@ def test_one_input(data):
     try:
         list(drive(data))
     except Exception as error:  # the rejections are known only by their names
-        if not drivers.is_rejection(package, error):
+        if not package.is_rejection(error):
             raise
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import contextlib
 import dataclasses
+import json
 import pathlib
 import shutil
 from collections.abc import Iterator, Sequence
@@ -19,7 +20,7 @@ from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-_ONLY_FILES: Final = ("--no-deps", "--only-binary", ":all:", "--python-version", "3.12")
+_ONLY_FILES: Final = ("--no-deps", "--only-binary", ":all:", "--python-version", "3.13")
 """The options that unpack the same wheel under any Python. Only its sources are used."""
 _SITE_PACKAGES: Final = f"lib/python{PYTHON}/site-packages"
 _AUTHOR: Final = ("-c", "user.name=fuzzfarm", "-c", "user.email=fuzzfarm@localhost")
@@ -90,6 +91,10 @@ def create(package: Package, folder: pathlib.Path, envs: pathlib.Path) -> Projec
     if package.adapter:
         (folder / "adapter.py").write_text(package.adapter, "utf-8")
     settings = f'[project]\nname = "{package.name}"\nversion = "{package.version}"\n'
+    if package.features:
+        declared = {"code": package.code, **package.features}
+        pairs = ", ".join(f"{key} = {json.dumps(value)}" for key, value in declared.items())
+        settings += f"\n[tool.fuzzfarm.subjects]\n{package.target} = {{ {pairs} }}\n"
     (folder / "pyproject.toml").write_text(settings, "utf-8")
     (folder / ".gitignore").write_text("__pycache__\n", "utf-8")
     git.output(folder, "init")

@@ -11,7 +11,7 @@ import random
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.reports.bench.subjects import drivers, plain_harness
+from fuzzfarm.reports.bench.subjects import drivers, histories, plain_harness
 from fuzzfarm.reports.bench.subjects.catalog import Driver, FrozenFault, Package
 from fuzzfarm.reports.bench.subjects.observing import HANG_S, Observation, observe
 from fuzzfarm.reports.bench.subjects.projects import Project
@@ -77,7 +77,11 @@ def draw(project: Project, root: pathlib.Path) -> list[FrozenFault]:
 
 def is_subtle(project: Project, fault: Fault) -> bool:
     """Return whether the simplest test of the code would miss a fault."""
-    inputs = _SIMPLE[_target_of_inputs(project.package) or project.package.target]
+    package = project.package
+    if package.calls:
+        inputs = [histories.simple(package)]
+    else:
+        inputs = _SIMPLE[_target_of_inputs(package) or package.target]
     with project.edited(fault) as faulty:
         root = drivers.make_site(faulty.folder.with_name("site"))
         before, after = (
@@ -95,9 +99,10 @@ def _target_of_inputs(package: Package) -> str | None:
 
 def _usual_results(project: Project, root: pathlib.Path) -> list[Observation]:
     """Return the outcomes that are far from the limits on time, and the same in a second run."""
-    inputs = _inputs(project, root)
+    package = project.package
+    inputs = histories.seeded(package) if package.calls else _inputs(project, root)
     first = [*_within(ORIGINAL_S, observe(project, root, inputs, traces=True))]
-    quick = [seen for seen in first if seen.cpu_s < HANG_S / 10]
+    quick = [seen for seen in first if seen.cpu_s < HANG_S / 10 or package.driver is Driver.CLUSTER]
     again = observe(project, root, [seen.data for seen in quick])
     return [seen for seen, other in zip(quick, again, strict=False) if seen.digest == other.digest]
 
