@@ -123,7 +123,7 @@ class NextTimes(ValidNextTimes):
     def start(self, data: st.DataObject) -> None:
         """Choose whether this test case has such expressions."""
         revisions.mark(data)
-        self.uses_invalid = bool(data.draw(st.integers(0, int(self.parts.rejections is not None))))
+        self.uses_invalid = invalid_expressions.is_used(data, self.parts)
 
     @precondition(lambda self: self.uses_invalid)
     @rule(expression=invalid_expressions.expressions(), data=st.data())
@@ -141,7 +141,8 @@ class NextTimes(ValidNextTimes):
         self.log.add("next_invalid", after_s, expression, self.zone)
         stories.add(text_of(after_s), f"{self.parts.names['next_time']}({expression!r})")
         after = moment_of(after_s)
-        rejections = (RejectionError, Violation, *(self.parts.rejections or ()))
+        rejections: tuple[type[Exception], ...] = (RejectionError, Violation)
+        rejections += self.parts.rejections or ()
         try:
             answer = self.answer(after)
         except rejections:
