@@ -28,6 +28,8 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 LONGEST_S: Final = 120.0
 """The CPU seconds after which a command is stopped, and counts as having found nothing."""
 SAVE_EXECUTIONS: Final = 200
+SAVE_CLUSTER_EXECUTIONS: Final = 5
+"""The smaller number for a gossip node, whose executions can take a second each."""
 _ONE_WORKER: Final = ("--jobs", "1")
 HARMLESS: Final = "harmless"
 """The key of the edit that changes no result, and so must pass the gate."""
@@ -108,12 +110,15 @@ class Bench:
         package, settings = project.package, project.folder / "pyproject.toml"
         saved, log = project.folder.with_name("saved.toml"), project.folder.with_name("save.log")
         if not saved.exists():
-            options = ("--save", "--seed", "1", "--executions", str(SAVE_EXECUTIONS))
+            executions = SAVE_CLUSTER_EXECUTIONS if package.target == "gossip" else SAVE_EXECUTIONS
+            options = ("--save", "--seed", "1", "--executions", str(executions))
             selection = package.target if package.features else f"{package.target}@{package.code}"
             arguments = ["run", selection, *options, *_ONE_WORKER]
             with temporary_folder("fuzzfarm-state-") as home:
-                self._run(project, arguments, home, log)
-            if "[tool.fuzzfarm" not in settings.read_text("utf-8"):
+                exit_code, _ = self._run(project, arguments, home, log)
+            # Declared features are in the settings even if the run could not use them.
+            is_unfinished = bool(package.features) and exit_code not in (0, FAILED)
+            if is_unfinished or "[tool.fuzzfarm" not in settings.read_text("utf-8"):
                 raise FarmError(f"{package.pin}: fuzz run --save has saved nothing: see {log}")
             saved.write_bytes(settings.read_bytes())
         settings.write_bytes(saved.read_bytes())
