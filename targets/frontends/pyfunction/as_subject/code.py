@@ -55,6 +55,7 @@ class Code:
         if "." in settings.qualname:
             owner = pkgutil.resolve_name(holder)
             self.owner = owner if callee.needs_instance(owner, self._attribute) else None
+        self.allow, self.only_allow = tuple(settings.allow), tuple(settings.only_allow)
         self._rules = rejections.Rejections(self, settings.own, settings.allow, settings.only_allow)
 
     def features(self, kind: type[T]) -> T:
@@ -122,7 +123,7 @@ class Code:
                 is_awaited = True
                 result = awaiting.made(result)
         except Exception as error:  # all but rejections are raised again
-            rejection = self._rejection(error) if may_reject else None
+            rejection = self.rejection(error) if may_reject else None
             if call is not None:
                 ending = Ending.EXCEPTION if rejection is None else Ending.REJECTION
                 calls.recordings[-1].append(call.ended(ending, error, is_awaited=is_awaited))
@@ -134,7 +135,8 @@ class Code:
             calls.recordings[-1].append(call.ended(Ending.RESULT, result, is_awaited=is_awaited))
         return result
 
-    def _rejection(self, error: Exception) -> Rejection | None:
+    def rejection(self, error: Exception) -> Rejection | None:
+        """Return the rejection that an exception amounts to, or None if it is an accident."""
         rejection = self._rules.verdict(error)
         if rejection is None and self._is_from_extension(error):
             rejection = rejections.rejection_of(error, rejections.NATIVE)
