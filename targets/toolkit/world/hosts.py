@@ -15,13 +15,14 @@ import asyncio
 import contextlib
 import contextvars
 import functools
+import inspect
 import os
 import pathlib
 import random
 import shutil
 import tempfile
 import weakref
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any, Final, Protocol, Self, TypeVar
 
 from fuzzfarm.targets.support.temporary_folders import own_folder
@@ -32,6 +33,8 @@ BEGIN_S: Final = 1_700_000_000.0
 """The time that clocks show when a world begins, in seconds since 1970."""
 STEP_S: Final = 0.25
 """The virtual seconds between two polls of a condition in `World.waits`."""
+CLOSING_S: Final = 30.0
+"""The virtual seconds for which a world that is closed awaits the results of `Host.at_end`."""
 P = TypeVar("P", bound="Program")
 
 
@@ -137,6 +140,15 @@ class Host:
         """
         return self._context.copy().run(lambda: action(*arguments, **keywords))
 
+    def at_end(self, close: Callable[[], object]) -> None:
+        """Call `close` once the current program has ended, to release its real files and threads.
+
+        Other hosts notice nothing of it. An awaitable result is awaited when the world is closed.
+        Errors are ignored, because a killed program may be in any state.
+        """
+        assert self._life is not None, "a program has been started"
+        self._life.closers.append(close)
+
     @property
     def is_paused(self) -> bool:
         """Whether the host's program is paused."""
@@ -214,6 +226,9 @@ class World:
         self._addresses = 0
         self._buried: list[Life] = []
         self._failures: list[BaseException] = []
+        self.tolerates: Callable[[Exception, Life | None], bool] = lambda _error, _life: False
+        """Returns whether `run` ignores an exception that a program has left to the event loop."""
+        self._closing: list[tuple[Life, Awaitable[object]]] = []
         self._folder: pathlib.Path | None = None
         self._clean: Callable[[], object] = lambda: None
 
@@ -280,6 +295,35 @@ class World:
             return
         for host in self.hosts.values():
             host.kill()
+        try:
+            self._await_closers()
+        finally:
+            self._discard()
+
+    def _await_closers(self) -> None:
+        """Let the killed programs that close asynchronously continue, without a network."""
+
+        async def finish(closing: Awaitable[object]) -> None:
+            with contextlib.suppress(Exception):
+                await closing
+
+        if not self._closing:
+            return
+        self.network.heal()
+        self.network.usual.refuses = True
+        tasks = []
+        for life, closing in self._closing:
+            life.is_dead = False
+            life.held, life.skipped = life.skipped, []
+            self.loop.resume(life)
+            context = contextvars.copy_context()
+            context.run(LIFE.set, life)
+            tasks.append(self.loop.create_task(finish(closing), context=context))
+        self.loop.run_until_complete(asyncio.wait(tasks, timeout=CLOSING_S))
+        for life, _ in self._closing:
+            life.is_dead = True
+
+    def _discard(self) -> None:
         for life in self._buried:
             for task in life.tasks:
                 task._log_destroy_pending = False  # type: ignore[attr-defined]  # typeshed lacks it
@@ -301,10 +345,15 @@ class World:
         self.loop.silent += 1 - life.is_paused - len(life.still)
         life.is_paused = False
         life.still.clear()
+        life.skipped += life.held
         life.held.clear()
         self._buried.append(life)
         self.network.leave(life)
         self.loop.end(life)
+        for close in life.closers:
+            with contextlib.suppress(Exception):
+                if inspect.isawaitable(result := close()):
+                    self._closing.append((life, result))
 
     def note_end(self, main: asyncio.Task[Any]) -> None:
         """Record the exception that ended a program, if any, for `run` to raise."""
@@ -313,5 +362,7 @@ class World:
 
     def _handle_error(self, _loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         error = context.get("exception")
-        if isinstance(error, Exception):
+        handle = context.get("handle")
+        life = context.get("life") if handle is None else handle._context.get(LIFE)
+        if isinstance(error, Exception) and not self.tolerates(error, life):
             self._failures.append(error)

@@ -9,15 +9,19 @@ always produces the same history.
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextvars
+import functools
 import heapq
 import socket
 import threading
 from collections.abc import Callable
-from typing import Any, Final, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.toolkit.world import other_threads
 from fuzzfarm.targets.toolkit.world.links import Address, Link
+
+_KEPT_ARRIVALS: Final = 32
 
 
 class Connection(asyncio.Transport):
@@ -49,10 +53,28 @@ class Sockets(Protocol):
         """Connect to a server, or raise OSError if it cannot be reached."""
 
 
+class Arrival(NamedTuple):
+    """A datagram or a chunk of a stream that was passed to a program."""
+
+    time_s: float
+    source: str
+    data: bytes
+
+
 class Life:
     """One run of a host's program, from its start to its end."""
 
-    __slots__ = ("address", "held", "is_dead", "is_paused", "still", "tasks")
+    __slots__ = (
+        "address",
+        "arrivals",
+        "closers",
+        "held",
+        "is_dead",
+        "is_paused",
+        "skipped",
+        "still",
+        "tasks",
+    )
 
     def __init__(self, address: str) -> None:
         self.address = address
@@ -64,6 +86,12 @@ class Life:
         """The program's unfinished tasks, oldest first, each with the context that it runs in."""
         self.still: dict[int, contextvars.Context] = {}
         """The contexts of the individually paused tasks, by `id`."""
+        self.arrivals = collections.deque[Arrival](maxlen=_KEPT_ARRIVALS)
+        """The latest input of the program, oldest first."""
+        self.closers: list[Callable[[], object]] = []
+        """The functions that `Host.at_end` has registered."""
+        self.skipped: list[asyncio.Handle] = []
+        """The callbacks that never ran because the program was killed."""
 
 
 LIFE: Final[contextvars.ContextVar[Life | None]] = contextvars.ContextVar("LIFE", default=None)
@@ -87,6 +115,10 @@ class Lives(asyncio.BaseEventLoop):
 
         While it is 0, no callback has to be checked before it runs.
         """
+        self.callbacks = 0
+        """The number of callbacks so far, which is a repeatable measure of the programs' work."""
+        self.on_failed_task: Callable[[asyncio.Task[Any], Exception, Life], None] | None = None
+        """The observer of each exception that ends a task, whether or not that is awaited."""
 
     def post(self, delay_s: float, action: Callable[..., object], *arguments: Any) -> None:
         """Call `action` after `delay_s` seconds, even if the calling program has ended by then."""
@@ -102,8 +134,14 @@ class Lives(asyncio.BaseEventLoop):
         life = context.get(LIFE)
         if life is not None:
             life.tasks[task] = context
-            task.add_done_callback(lambda done: life.tasks.pop(done, None))
+            task.add_done_callback(functools.partial(self._forget_task, life))
         return task
+
+    def _forget_task(self, life: Life, task: Any) -> None:
+        life.tasks.pop(task, None)
+        error = task._exception  # `exception()` would count as handling it
+        if self.on_failed_task is not None and isinstance(error, Exception):
+            self.on_failed_task(task, error, life)
 
     def resume(self, life: Life) -> None:
         """Schedule the callbacks that became due while the program was paused."""
@@ -113,6 +151,7 @@ class Lives(asyncio.BaseEventLoop):
     def _run_ready(self) -> bool:
         """Run the ready callbacks, except paused and killed ones. Return whether any ran."""
         ready, ran = self._ready, False
+        self.callbacks += len(ready)
         for _ in range(len(ready)):
             handle = ready.popleft()
             if handle._cancelled or (self.silent and self._is_silent(handle)):
@@ -136,7 +175,9 @@ class Lives(asyncio.BaseEventLoop):
             life.is_dead or life.is_paused or id(handle._context) in life.still
         ):
             return False
-        if not life.is_dead and handle not in life.held:
+        if life.is_dead:
+            life.skipped.append(handle)
+        elif handle not in life.held:
             life.held.append(handle)
         return True
 

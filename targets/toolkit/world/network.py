@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from fuzzfarm.targets.toolkit.world.links import Address, Link
-from fuzzfarm.targets.toolkit.world.loop import LIFE, Life, Lives
+from fuzzfarm.targets.toolkit.world.loop import LIFE, Arrival, Life, Lives
 from fuzzfarm.targets.toolkit.world.streams import Listener, Stream
 
 LOCAL: Final = frozenset({"", "localhost", "127.0.0.1", "0.0.0.0", "::", "::1"})
@@ -32,6 +32,10 @@ class Network:
         self.datagrams = 0
         self.sent_bytes = 0
         """The bytes sent so far in datagrams and streams. `datagrams` counts the datagrams."""
+        self.longest_bytes = 0
+        """The size of the largest datagram that a program has tried to send."""
+        self.damage: Callable[[bytes], Iterable[bytes]] | None = None
+        """Returns damaged copies, which follow a datagram. The first replaces a stream's chunk."""
         self.names: dict[str, str] = {}
         """The address of each host, by name."""
         self._rng = rng
@@ -93,10 +97,13 @@ class Network:
         """Send a datagram. Raise OSError if it is too large or the link rejects it."""
         for delay_s in self.arrivals(self.begin(source, target, data)):
             self.loop.post(delay_s, self._arrive, source, target, data)
+            for damaged in self.damage(data) if self.damage else ():
+                self.loop.post(delay_s, self._arrive, source, target, damaged)
 
     def begin(self, source: Address, target: Address, data: bytes) -> Link:
         """Count an outgoing datagram and return its link. Raise OSError if it cannot be sent."""
         link = self._links.get((source[0], target[0]), self.usual)
+        self.longest_bytes = max(self.longest_bytes, len(data))
         if len(data) > self.most_bytes:
             raise OSError(errno.EMSGSIZE, "Message too long")
         if link.refuses:
@@ -228,13 +235,18 @@ class Datagrams(asyncio.DatagramTransport):
         if self._closed or (self._peer is not None and source != self._peer):
             return
         if life is not None and (life.is_paused or life.is_dead):
-            deliver = self._protocol.datagram_received
-            self._network.loop.call_soon(deliver, data, source, context=self._context)
+            self._network.loop.call_soon(self._deliver, data, source, context=self._context)
             return
         try:
-            self._context.run(self._protocol.datagram_received, data, source)
+            self._context.run(self._deliver, data, source)
         except Exception as error:  # report it to the loop, like an error in any other callback
-            self._network.loop.call_exception_handler({"message": "a datagram", "exception": error})
+            report = {"message": "a datagram", "exception": error, "life": life}
+            self._network.loop.call_exception_handler(report)
+
+    def _deliver(self, data: bytes, source: Address) -> None:
+        if self.life is not None:
+            self.life.arrivals.append(Arrival(self._network.loop.time(), source[0], data))
+        self._protocol.datagram_received(data, source)
 
     def close(self) -> None:
         """Close the socket and release its port."""

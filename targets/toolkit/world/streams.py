@@ -6,11 +6,11 @@ import asyncio
 import collections
 import contextvars
 import errno
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.toolkit.world.links import Address, Link
-from fuzzfarm.targets.toolkit.world.loop import LIFE, Connection, Life, Lives
+from fuzzfarm.targets.toolkit.world.loop import LIFE, Arrival, Connection, Life, Lives
 
 
 class Carrier(Protocol):
@@ -18,6 +18,7 @@ class Carrier(Protocol):
 
     loop: Lives
     sent_bytes: int
+    damage: Callable[[bytes], Iterable[bytes]] | None
 
     def way(self, source: str, target: str) -> Link:
         """Return the current link between two addresses."""
@@ -131,7 +132,11 @@ class Stream(Connection):
                 self._notify(self._protocol.connection_lost, error)
 
     def _send(self, data: bytes | None) -> None:
+        if self.life is not None and self.life.is_dead:
+            return
         network = self._network
+        if data and network.damage:
+            data = next(filter(None, network.damage(data)), data)
         network.sent_bytes += len(data or b"")
         link = network.way(*self._ends)
         due_s = network.loop.time() + link.delay_s
@@ -181,13 +186,17 @@ class Stream(Connection):
     def _hand_over(self) -> None:
         while self._arrived and self._protocol is not None and not (self._is_held or self._ended):
             data = self._arrived.popleft()
+            if data is not None and self.life is not None:
+                self.life.arrivals.append(Arrival(self._network.loop.time(), self._ends[1], data))
             try:
                 if data is not None:
                     self._notify(self._protocol.data_received, data)
                 elif not self._notify(self._protocol.eof_received):
                     self.close()
             except Exception as error:  # report it to the loop, like an error in any other callback
-                self._network.loop.call_exception_handler({"message": "bytes", "exception": error})
+                report = {"message": "bytes", "exception": error, "life": self.life}
+                self._network.loop.call_exception_handler(report)
+                self.abort()  # as asyncio does
 
 
 class Listener(asyncio.AbstractServer):
