@@ -10,10 +10,13 @@ import contextlib
 import dataclasses
 import enum
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 
 Members = Collection[str] | Mapping[str, bool]
 """The names of the live members, or whether each known member is considered alive."""
@@ -21,6 +24,8 @@ Messages = Iterable[tuple[str, Any]] | None
 """The messages to send, each after the name of its receiver."""
 EVENTUAL: Final = "eventual"
 OWNED: Final = "owned"
+STRANGER: Final = "stranger"
+"""The name of the node that has the wrong secret."""
 
 
 class PlainNode(Protocol):
@@ -109,6 +114,10 @@ class Features:
     """The most datagrams that a node sends per second under any conditions."""
     idle_rate: int = feature(0)
     """The most datagrams that a node sends per second when there are no updates."""
+    max_datagram: int = feature(0)
+    """The most bytes that a node sends in one datagram, however large its state is."""
+    survives_damage: bool = feature(False)
+    """Whether a damaged message causes neither an accidental exception nor a hang."""
 
     @property
     def deadline_s(self) -> float:
@@ -129,6 +138,27 @@ class Implementation:
     """The context that is entered for as long as a world exists."""
     deletes: bool = True
     """Whether its map, if it has one, can delete a key."""
+    code: Code | None = None
+    """The user's class or factory."""
+
+
+class Envelope(bytes):
+    """An empty datagram that carries the message of a `PlainNode`, which may be any object."""
+
+    sender: str
+    message: object
+
+    @classmethod
+    def of(cls, sender: str, message: object) -> Envelope:
+        """Return the datagram for a message."""
+        envelope = cls()
+        envelope.sender, envelope.message = sender, message
+        return envelope
+
+
+def content_of(data: bytes) -> object:
+    """Return the message that a node receives for a datagram."""
+    return data.message if isinstance(data, Envelope) else data
 
 
 @dataclasses.dataclass(slots=True, eq=False)

@@ -8,12 +8,12 @@ from __future__ import annotations
 import functools
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, Self
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import imported
-from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster, seen_by
+from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.interface import Features, SimulatedMember
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -27,15 +27,31 @@ class Simulation:
     `node` is a class or a factory of a module, and `features` are the fields of `Features`. The
     `seed` decides all random numbers. With `thorough`, `settle` always watches the agreement.
 
+    With `judge_errors`, an asyncio node may reject messages as long as the cluster converges, and
+    the exceptions of its background tasks count. `allow` and `only_allow` are the settings of those
+    names, and `adapts` has the packages that are under test in addition to the node's own.
+
     The methods that let time pass return whether the nodes have kept all rules so far. Steps that
     are impossible, such as killing the last node or writing to a paused one, do nothing.
     """
 
-    def __init__(
-        self, node: Callable[..., Any], *, seed: int = 0, thorough: bool = False, **features: Any
+    def __init__(  # noqa: PLR0913 - an exported test names each option
+        self,
+        node: Callable[..., Any],
+        *,
+        seed: int = 0,
+        thorough: bool = False,
+        judge_errors: bool = False,
+        adapts: Sequence[str] = (),
+        allow: Sequence[str] = (),
+        only_allow: Sequence[str] = (),
+        **features: Any,
     ) -> None:
-        subject = OwnNodes.of(_code_of(node), Features(**features))
-        self._cluster = Cluster(subject, seed, is_thorough=thorough)
+        code = _code_of(node, tuple(adapts), tuple(allow), tuple(only_allow))
+        subject = OwnNodes.of(code, Features(**features))
+        self._cluster = Cluster(subject, seed, is_thorough=thorough, judges_errors=judge_errors)
+        self.errors = self._cluster.errors
+        """The record of the exceptions in the nodes."""
         self.violation: Violation | None = None
         """The first violation of a rule."""
 
@@ -56,7 +72,7 @@ class Simulation:
 
     def views(self) -> dict[str, list[str]]:
         """Return the members that each running node considers alive, including itself."""
-        return {member.name: sorted(seen_by(member)) for member in self._cluster.running}
+        return {name: sorted(view) for name, view in self._cluster.views().items()}
 
     def values(self, key: str) -> dict[str, bytes | None]:
         """Return the value that each running node has for a key."""
@@ -160,6 +176,10 @@ class Simulation:
         """Deliver the next messages from one node to another twice."""
         self._cluster.lose(self._host(source), self._host(target), count, twice=True)
 
+    def damage(self, seed: int = 0) -> None:
+        """Deliver damaged copies of all messages for five ticks. The nodes may believe them."""
+        self._cluster.damage(seed)
+
     # The map
 
     def write(self, name: str, key: str, size: int = 1, ttl_s: float | None = None) -> None:
@@ -191,13 +211,19 @@ class Simulation:
 
 
 @functools.cache
-def _code_of(node: Callable[..., Any]) -> Code:
+def _code_of(
+    node: Callable[..., Any],
+    adapts: tuple[str, ...],
+    allow: tuple[str, ...],
+    only_allow: tuple[str, ...],
+) -> Code:
     """Return a node's code. It gets the virtual clock even if it has bound the real one already."""
     used = map(inspect.getmodule, vars(sys.modules[node.__module__]).values())
     packages = (_package_of(module.__name__) for module in used if module is not None)
     surroundings.install(set(filter(None, packages)))
     own = _package_of(node.__module__) or node.__module__
-    return imported({"module": node.__module__, "qualname": node.__qualname__, "own": [own]})
+    name = {"module": node.__module__, "qualname": node.__qualname__}
+    return imported({**name, "own": [own, *adapts], "allow": [*allow], "only-allow": [*only_allow]})
 
 
 def _package_of(module: str) -> str:

@@ -63,3 +63,6 @@ IDLE_RATE: Final = Rule(
     Severity.RESOURCES,
     needs=("idle-rate",),
 )
+FITS_DATAGRAM: Final = Rule(
+    "fits-datagram", "No datagram exceeds the declared size.", _DECLARED, needs=("max-datagram",)
+)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, can_replay
@@ -9,9 +10,11 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.wording import STRANGER_JOINS
 from fuzzfarm.targets.gossip.explaining.reducing import LINK_FAILURES, reduced
+from fuzzfarm.targets.gossip.explaining.replaying import incident_of
 from fuzzfarm.targets.gossip.explaining.writing import is_about_map, written
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _NEEDS: Final = {
     **dict.fromkeys(("kill", "forgets"), "a node that stops"),
@@ -24,6 +27,7 @@ _NEEDS: Final = {
     "move_clock": "a clock that jumps",
     "start_stranger": "a stranger",
     "write_many": "many keys",
+    "damage": "a damaged message",
     "delete": "a deletion",
 }
 """The need that each kind of step stands for, if a reduced story still has it."""
@@ -59,7 +63,19 @@ def explain(failed: FailedCase) -> Explanation | None:
     if len({step.arguments[0] for step in story if step.name == "write"}) > 1:
         needs.append("a second writer")
     expected, script = written(subject, story, error) if found else ("", None)
-    return Explanation(function=function, expected=expected, needs=tuple(needs), script=script)
+    summary = ""
+    incident = incident_of(subject, story, error) if found else None
+    if incident is not None and isinstance(error, Violation):
+        summary = incident.summary
+        expected = f"{expected}, but {incident}"
+        if script is not None:
+            script = dataclasses.replace(script, line=incident.line)
+    elif incident is not None and incident.sender:
+        right = "a deliberate rejection" if story[-1].name == "damage" else "no exception"
+        expected = f"{right}, but {incident}"
+    return Explanation(
+        function=function, summary=summary, expected=expected, needs=tuple(needs), script=script
+    )
 
 
 EXPLAINER: Final = Explainer(assess, explain)

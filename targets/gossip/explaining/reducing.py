@@ -11,10 +11,12 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Reduction,
     replaced,
 )
+from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.interface import Features
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.toolkit import costs, same_failure
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 MOST_EVENTS: Final = 15_000
 """The simulated seconds and datagrams that all replays together may take."""
@@ -38,6 +40,8 @@ def reduced(
             count, raised = play(simulation, candidate)
         if raised is None or not same_failure.is_same(raised, error):
             return None
+        if _site_of(error) is not None and _site_of(raised) != _site_of(error):
+            return None
         errors[tuple(candidate[:count])] = raised
         return candidate[:count]
 
@@ -50,6 +54,12 @@ def reduced(
         pass  # these make all further replays quicker
     story = reduction.run(lambda it: itertools.chain(_cheaper(it), _plainer(subject.features, it)))
     return story, errors[tuple(story)]
+
+
+def _site_of(error: BaseException) -> object:
+    """Return the site of the exception behind a violation. Many bugs share one symptom."""
+    incident = error.facts if isinstance(error, Violation) else None
+    return incident.site if isinstance(incident, Incident) else None
 
 
 def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterator[list[Operation]]:
@@ -67,18 +77,22 @@ def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterato
     ageing = sorted(waits, key=lambda step: step.arguments[0])[-1:]
     for before, names, failure in itertools.product(([], ageing), ("ab", "abc"), failures):
         if failure.name in kinds and len(names) <= len(story[1].arguments):
-            start = [Operation("create", (0, False)), Operation("start", tuple(names))]
+            start = [
+                Operation("create", (0, False, story[0].arguments[2])),
+                Operation("start", tuple(names)),
+            ]
             yield [*start, settle, *before, failure, wait, settle]
 
 
 def _cheaper(story: list[Operation]) -> Iterator[list[Operation]]:
     """Yield the story with fewer nodes, and without the thorough checks."""
     creation, start, *steps = story
+    seed, _, judges_errors = creation.arguments
     if len(start.arguments) > _FEWEST_NODES:
         for name in reversed(start.arguments):
             others = (_without(name, step) for step in (start, *steps))
             yield [creation, *filter(None, others)]
-    yield replaced(story, 0, Operation("create", (creation.arguments[0], False)))
+    yield replaced(story, 0, Operation("create", (seed, False, judges_errors)))
 
 
 def _without(name: str, step: Operation) -> Operation | None:
@@ -97,7 +111,7 @@ def _plainer(features: Features, story: list[Operation]) -> Iterator[list[Operat
         if one.name == other.name == "run":
             both = Operation("run", (round(one.arguments[0] + other.arguments[0], 6), 1.0))
             yield [*story[:index], both, *story[index + 2 :]]
-    yield replaced(story, 0, Operation("create", (0, story[0].arguments[1])))
+    yield replaced(story, 0, Operation("create", (0, *story[0].arguments[1:])))
     names = dict(zip(story[1].arguments, "abcdefgh", strict=False))
     yield [Operation(name, tuple(names.get(it, it) for it in rest)) for name, rest in story]
 

@@ -7,29 +7,56 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
+from fuzzfarm.targets.gossip.explaining import caught_errors
 from fuzzfarm.targets.gossip.interface import Features
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.toolkit import same_failure
+from fuzzfarm.targets.toolkit.oracles import Violation
 
-_CHOOSING_RULES: Final = ("restarts", "moves", "clock_jumps", "stalls")
+_CHOOSING_RULES: Final = ("restarts", "moves", "clock_jumps", "stalls", "survives_damage")
 """The features that only decide which steps a search may draw."""
 
 
 def options_of(subject: OwnNodes, creation: Operation) -> dict[str, Any]:
     """Return the keyword arguments of the simulation, without those that have their defaults."""
-    seed, is_thorough = creation.arguments
+    seed, is_thorough, judges_errors = creation.arguments
     usual = dataclasses.asdict(Features()) | {"seed": 0, "thorough": False}
     given = {"seed": seed, "thorough": is_thorough} | dataclasses.asdict(subject.features)
-    return {
+    code = subject.code
+    about_errors = {
+        "judge_errors": judges_errors and subject.uses_asyncio,
+        "adapts": [it for it in code.modules if not f"{code.name.module}.".startswith(f"{it}.")],
+        "allow": [*code.allow],
+        "only_allow": [*code.only_allow],
+    }
+    changed = {
         name: value
         for name, value in given.items()
         if value != usual[name] and name not in _CHOOSING_RULES
     }
+    return changed | {name: value for name, value in about_errors.items() if value}
 
 
 def simulation_for(subject: OwnNodes, story: Sequence[Operation]) -> Simulation:
     """Return the simulation that the first step of a story creates."""
     return Simulation(subject.code.function, **options_of(subject, story[0]))
+
+
+def incident_of(
+    subject: OwnNodes, story: Sequence[Operation], error: BaseException
+) -> Incident | None:
+    """Return the exception in a node with which a story's failure begins, even a caught one."""
+    with (
+        simulation_for(subject, story) as simulation,
+        caught_errors.observing(simulation.errors, subject.code.modules),
+    ):
+        _, raised = play(simulation, story)
+    if raised is None or not same_failure.is_same(raised, error):
+        return None
+    found = raised.facts if isinstance(raised, Violation) else simulation.errors.of(raised)
+    return found if isinstance(found, Incident) else None
 
 
 def play(simulation: Simulation, story: Sequence[Operation]) -> tuple[int, Exception | None]:

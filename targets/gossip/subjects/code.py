@@ -13,10 +13,11 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitErro
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import Features, Implementation, Trait
-from fuzzfarm.targets.gossip.subjects.code_node import OwnNode
+from fuzzfarm.targets.gossip.subjects.code_node import ASYNCIO_SHAPE, OwnNode
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.hosts import BEGIN_S, World
 from fuzzfarm.targets.toolkit.world.loop import LIFE
@@ -26,6 +27,7 @@ SHAPES: Final = (
     "members(), which returns the live names",
     "Node(host, join) with async run() and members()",
 )
+_LARGEST_DATAGRAM_BYTES: Final = 65_507
 _SAMPLE_TICKS: Final = 5
 
 
@@ -34,6 +36,7 @@ class OwnNodes(Implementation):
     """The user's kind of node."""
 
     code: Code
+    uses_asyncio: bool = False
 
     @classmethod
     def of(cls, code: Code, features: Features) -> OwnNodes:
@@ -48,8 +51,14 @@ def adapt(sampler: Sampler) -> Implementation:
     features = code.features(Features)
     if not (features.tick and features.converges_within):
         raise FarmError(f"gossip@{code.name}: tick and converges-within must be more than 0")
+    if features.max_datagram > _LARGEST_DATAGRAM_BYTES:
+        raise FarmError(
+            f"gossip@{code.name}: max-datagram = {features.max_datagram} is more than UDP carries: "
+            f"give at most {_LARGEST_DATAGRAM_BYTES}"
+        )
     subject = OwnNodes.of(code, features)
     world = World()
+    world.tolerates = lambda error, _life: isinstance(error, RejectionError)
     with _surroundings(world), world:
         sample = functools.partial(_sample, world, subject.make, features)
         # Its signatures decide how a node is called, so this is the only attempt.
@@ -59,6 +68,7 @@ def adapt(sampler: Sampler) -> Implementation:
     if isinstance(node, Exception):
         raise MisfitError
     sampler.choose([(node.shape, node)])
+    subject = dataclasses.replace(subject, uses_asyncio=node.shape == ASYNCIO_SHAPE)
     if not features.map:
         return subject
     deletes = node.store.deletes

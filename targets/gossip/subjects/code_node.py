@@ -16,16 +16,19 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Ro
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.gossip.checks import rules
-from fuzzfarm.targets.gossip.interface import OWNED, Features
+from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.loop import LIFE
 
+ASYNCIO_SHAPE: Final = "async run()"
 _PORT: Final = 1
 _NOW: Final = ("now", "now_ms")
 _MADE_WITH: Final = ("host", "name", "address", "seeds", "generation", "rng", "send", "clock")
 _TICK: Final = ("tick", "on_tick", "step")
 _RECEIVE: Final = ("receive", "handle", "handle_message", "on_message")
+_CLOSE: Final = ("close", "aclose", "shutdown", "stop")
 _SET: Final = ("set", "put")
 _MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes", "alive", "members")
 """The names of the view, in order of preference, because `members` may include the dead."""
@@ -95,13 +98,6 @@ class _HostTime(NamedTuple):
         return function(*arguments)
 
 
-class _Envelope(bytes):
-    """An empty datagram that carries any object."""
-
-    sender: str
-    message: object
-
-
 class OwnNode(asyncio.DatagramProtocol):
     """The user's node, with the clock, the timer and the socket that a node without I/O needs."""
 
@@ -117,7 +113,10 @@ class OwnNode(asyncio.DatagramProtocol):
         self._code, self._features, self._host = code, features, host
         self._time = _HostTime(host)
         self._network = host.world.network
+        self._life = LIFE.get()
+        self._has_ended = False
         node = self._node = self._create(join, secret)
+        host.at_end(self._close)
         runs_itself = inspect.iscoroutinefunction(getattr(node, "run", None))
         self._is_plain = hasattr(node, "tick") or not runs_itself
         if self._is_plain:
@@ -141,7 +140,7 @@ class OwnNode(asyncio.DatagramProtocol):
         """The name of the node's shape, which contracts store."""
         if self._is_plain:
             return f"tick({self._tick.roles}), receive({self._receive.roles})"
-        return "async run()"
+        return ASYNCIO_SHAPE
 
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
         host, factory = self._host, self._code.function
@@ -172,6 +171,15 @@ class OwnNode(asyncio.DatagramProtocol):
         }
         self._has_seeds = make.takes("seeds")
         return self.call(_Method(factory, make), **values)
+
+    def _close(self) -> object:
+        """Close the node if it has a method for that, and return the result for awaiting."""
+        self._has_ended = True
+        for name in _CLOSE:
+            if callable(close := getattr(self._node, name, None)):
+                roles = binding.match(close, [Role(it, _PARAMETERS.get(it, "")) for it in _NOW])
+                return self.call(_Method(close, roles))
+        return None
 
     def call(self, method: _Method, **values: object) -> Any:
         """Call a method from outside the world, as the host's program would."""
@@ -240,7 +248,9 @@ class OwnNode(asyncio.DatagramProtocol):
         values = self._now() | {"data": copy.deepcopy(data.message), "sender": data.sender}
         try:
             replies = self._call(self._receive, values, may_reject=True)
-        except RejectionError:
+        except RejectionError as rejection:
+            report = {"message": "a rejection", "exception": rejection, "life": self._life}
+            self._host.world.loop.call_exception_handler(report)
             return
         if not isinstance(replies, bool):
             self.send_all(replies)
@@ -251,11 +261,15 @@ class OwnNode(asyncio.DatagramProtocol):
             self._send(peer, message)
 
     def _send(self, peer: str, message: object) -> None:
+        if self._has_ended:  # a killed node must not announce its departure from `close`
+            return
+        if self._features.max_datagram and isinstance(message, bytes | bytearray | str):
+            data = message.encode(errors="replace") if isinstance(message, str) else message
+            self._network.longest_bytes = max(self._network.longest_bytes, len(data))
         address = self._network.names.get(peer)
         if address is None or self._network.way(self._host.address, address).refuses:
             return
-        envelope = _Envelope()
-        envelope.sender, envelope.message = self._host.name, copy.deepcopy(message)
+        envelope = Envelope.of(self._host.name, copy.deepcopy(message))
         self._network.send((self._host.address, _PORT), (address, _PORT), envelope)
 
 

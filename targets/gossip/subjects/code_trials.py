@@ -17,6 +17,7 @@ _VALUES: Final = (
     ("moves", True, ("restart", "kill")),
     ("stalls", True, ("hold_up", "resume")),
     ("discovers", True, ("part", "kill", "restart")),
+    ("survives-damage", True, ()),
 )
 """The features that have a usual value, each with its rules. Only an author knows the others."""
 

@@ -13,10 +13,14 @@ if TYPE_CHECKING:
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine for a subject, without the rules that its features do not allow."""
     # An exported test imports this package for its cluster, and must not need Hypothesis.
+    from fuzzfarm.targets.gossip.checks.machine.own_nodes import OwnCluster
     from fuzzfarm.targets.gossip.checks.machine.schedules import WorstOrders
 
     absent = {name: None for name, applies in _rules(subject).items() if not applies}
-    return type("Cluster", (WorstOrders,), {"subject": subject, **absent})
+    usual = type("Cluster", (WorstOrders,), {"subject": subject, **absent})
+    if subject.code is None:
+        return usual
+    return type("Cluster", (OwnCluster,), {"subject": subject, "former": usual, **absent})
 
 
 def _rules(subject: Implementation) -> dict[str, object]:
@@ -35,5 +39,6 @@ def _rules(subject: Implementation) -> dict[str, object]:
         "delete": features.map and subject.deletes,
         **dict.fromkeys(("fail_early", "answer_late"), features.map and features.restarts),
         **dict.fromkeys(("write_many", "burst", "end_unannounced"), is_owned),
+        "outgrow": features.map and features.max_datagram,
         "miss_deletion": is_owned and features.keeps_deletions and features.restarts,
     }

@@ -3,26 +3,33 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import random
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues, describe
+from fuzzfarm.targets.gossip.checks.machine.node_errors import NodeErrors
 from fuzzfarm.targets.gossip.checks.wording import KEY_DIFFERS, STRANGER_JOINS, violation
-from fuzzfarm.targets.gossip.interface import OWNED, Implementation, SimulatedMember
+from fuzzfarm.targets.gossip.inputs import damage
+from fuzzfarm.targets.gossip.interface import OWNED, STRANGER, Implementation, SimulatedMember
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
-from fuzzfarm.targets.toolkit.rules import depends_on
+from fuzzfarm.targets.toolkit.rules import Rule, depends_on
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 from fuzzfarm.targets.toolkit.world.links import Link
 
 STABLE_TICKS: Final = 5
 """The ticks for which agreement must last, because updates may still be in transit."""
-STRANGER: Final = "stranger"
 USUAL_DELAY_S: Final = Link().delay_s
 _EXCHANGE: Final = 3
 """The number of datagrams that may follow from one that a paused node has received."""
+_MOST_DAMAGED: Final = 60
+"""The number of datagrams that get damaged copies in one step."""
+_EVENT_CALLBACKS: Final = 2
+"""The number of callbacks that cost about as much time as one datagram."""
 _EVENT_BYTES: Final = 1000
 """The amount of traffic that costs about as much time as one more datagram."""
 
@@ -34,14 +41,18 @@ class Cluster:
     at its end, and where the model depends on it.
     """
 
-    def __init__(self, subject: Implementation, seed: int, *, is_thorough: bool) -> None:
+    def __init__(
+        self, subject: Implementation, seed: int, *, is_thorough: bool, judges_errors: bool = False
+    ) -> None:
         self.log = Log()
         """The steps so far, as the calls of a `Simulation` that repeat them."""
-        self.log.add("create", seed, is_thorough)
+        self.log.add("create", seed, is_thorough, judges_errors)
         self._is_in_step = False
         self.world = World(seed)
+        self.errors = NodeErrors(self.world, subject.code, judges=judges_errors)
         self.members: list[SimulatedMember] = []
         self._make, self._features, self._is_thorough = subject.make, subject.features, is_thorough
+        self._is_users = subject.code is not None
         self._now_s = self.world.loop.time
         model = StoreModel if subject.features.map == OWNED else WrittenValues
         self.promises = model(self._now_s, subject.features)
@@ -82,6 +93,7 @@ class Cluster:
 
     def close(self) -> None:
         """End the simulation."""
+        self.errors.remark()
         self._cleanup.close()
 
     @property
@@ -118,7 +130,31 @@ class Cluster:
         if isinstance(error, Violation):
             self.record(error.detail or error.summary)
         else:
-            self.record(f"a node raises {shown(error)}")
+            self.record(str(self.errors.of(error) or f"a node raises {shown(error)}"))
+
+    def _cause_of(self, symptom: Violation) -> Exception:
+        """Return the failure to report if the nodes differ, which an exception may have caused."""
+        self.errors.raise_unnoticed()
+        incident = self.errors.behind(self.views())
+        if incident is None or symptom.oracle == STRANGER_JOINS:
+            return symptom
+        if not (self.errors.judges and incident.is_uncaught):
+            return incident.added_to(symptom)
+        self.record(symptom.detail)
+        return incident.error
+
+    def _demand(self, rule: Rule, check: Callable[[], None]) -> None:
+        """Apply a rule that a node breaks if it fails to handle messages."""
+        try:
+            with rule:
+                check()
+            return
+        except Violation as error:
+            if error.rule != rule.name:
+                raise
+            symptom = error
+        # Within the handler, the symptom would become the exception's context and decide its ID.
+        raise self._cause_of(symptom)
 
     def disturb(self, event: str) -> None:
         """Record an event whose effect may not show until a failure detector has timed out."""
@@ -129,6 +165,7 @@ class Cluster:
         """Record a link failure or a pause, which lasts until it is undone."""
         self.record(event)
         self._has_bad_links |= is_link
+        self.errors.is_disturbed = True
         if self._impaired_s is None:
             self._impaired_s = self._now_s()
 
@@ -255,9 +292,13 @@ class Cluster:
         while left_s > 0.001:
             step_s = min(left_s, step_s)
             datagrams, sent_bytes = network.datagrams, network.sent_bytes
+            callbacks = self.world.loop.callbacks
             self.world.run(step_s)
             sent = network.datagrams - datagrams
-            costs.charge(1 + sent + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
+            # The work of a node that uses streams or many timers does not show in datagrams.
+            work = self.world.loop.callbacks - callbacks if self._is_users else 0
+            events = max(sent, work // _EVENT_CALLBACKS)
+            costs.charge(1 + events + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
             self._owed -= max(0, sent - limit) if limit else 0
             if self._owed < 0:
                 with rules.MAX_RATE:
@@ -267,11 +308,41 @@ class Cluster:
                         f"expected at most {limit}",
                         key="gossip: nodes talk without end",
                     )
+            if self._features.max_datagram:
+                self._must_fit_datagrams()
             left_s -= step_s
             if self.promises.has_writes:
                 with rules.REPLICATES:
                     for member in self.running:
                         self.promises.look(member)
+
+    def _must_fit_datagrams(self) -> None:
+        longest, limit = self.world.network.longest_bytes, self._features.max_datagram
+        with rules.FITS_DATAGRAM:
+            if longest > limit:
+                raise Violation(
+                    "gossip: a message does not fit into a datagram",
+                    f"a node sends {longest} bytes, expected at most {limit}",
+                )
+
+    def damage(self, seed: int) -> None:
+        """Deliver damaged copies of all messages for a while.
+
+        Only exceptions count, because such a copy may be a well-formed message with wrong facts.
+        """
+        self._note("damage", seed)
+        self.record("deliver damaged copies of all messages")
+        self.errors.is_disturbed = True
+        copies = functools.partial(damage.copies, random.Random(seed))
+        # Replies are damaged too, so their number would grow without a limit.
+        last = self.world.network.datagrams + _MOST_DAMAGED
+        network = self.world.network
+        network.damage = lambda data: copies(data) if network.datagrams <= last else ()
+        try:
+            self.world.run(self._stable_s)
+        finally:
+            network.damage = None
+        self.errors.raise_unnoticed()
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
@@ -289,14 +360,16 @@ class Cluster:
             self.settle(lasting=True)
             self.stop(member)
             self.run(self._features.leaves_within)
-            for other in self.running:
-                with rules.LEAVES:
-                    if other.node.members().get(member.name) and not self._may_be_split:
-                        raise Violation(
-                            "gossip: a member that left gracefully is still considered alive",
-                            self._shown(other, seen_by(other)),
-                            key="gossip: who said goodbye counts as there",
-                        )
+            self._demand(rules.LEAVES, lambda: self._must_have_noticed(member))
+
+    def _must_have_noticed(self, departed: SimulatedMember) -> None:
+        for other in self.running:
+            if other.node.members().get(departed.name) and not self._may_be_split:
+                raise Violation(
+                    "gossip: a member that left gracefully is still considered alive",
+                    self._shown(other, seen_by(other)),
+                    key="gossip: who said goodbye counts as there",
+                )
 
     def outlive(self, member: SimulatedMember, *, is_polite: bool) -> None:
         """Remove a node for good, later restart another, and check that all forget the first."""
@@ -310,9 +383,11 @@ class Cluster:
             self.settle(lasting=True)
             late = self.running[-1]
             self.restart(late, moves=False)
-            with rules.STAYS_CALM:
-                self._stay_calm(self._features.detects_within, but=late)
-                self._stay_calm(self._features.forgets_after)
+            features = self._features
+            self._demand(
+                rules.STAYS_CALM, lambda: self._stay_calm(features.detects_within, but=late)
+            )
+            self._demand(rules.STAYS_CALM, lambda: self._stay_calm(features.forgets_after))
             self._must_have_forgotten()
 
     def _stay_calm(self, seconds: float, *, but: SimulatedMember | None = None) -> None:
@@ -388,6 +463,10 @@ class Cluster:
         """The hosts whose node is running."""
         return [member for member in self.members if member.host.is_running]
 
+    def views(self) -> dict[str, set[str]]:
+        """Return the members that each running node considers alive."""
+        return {member.name: seen_by(member) for member in self.running}
+
     def finish(self) -> None:
         """Require that the cluster converges, and still agrees once every timeout has passed."""
         if self._impaired_s is not None and self._features.heals and not self._is_thorough:
@@ -399,6 +478,42 @@ class Cluster:
         else:
             self.run(self._noticed_s - self._now_s() - self._stable_s)
         self.settle(lasting=True)
+
+    def finish_briefly(self) -> None:
+        """Require a lasting agreement, without waiting for the timeouts that may still run."""
+        if self._impaired_s is not None and self._features.heals:
+            self.run_until_noticed()
+        self.settle(lasting=True)
+
+    def run_until_noticed(self) -> None:
+        """Advance time until the nodes have dropped all silent members, or should have."""
+        began_s = self._now_s()
+        # The log gets one step, whose length is known only afterwards.
+        position = len(self.log.operations)
+        with self._step("run", self._features.detects_within + self._features.tick, 1.0):
+            while (
+                self._now_s() < began_s + self._features.detects_within
+                and self._has_unnoticed_silence()
+            ):
+                self.run(1.0)
+            self.run(self._features.tick)
+        del self.log.operations[position:]
+        self._note("run", round(self._now_s() - began_s, 6), 1.0)
+
+    def _has_unnoticed_silence(self) -> bool:
+        """Return whether an active node lists a member from which no news can reach it."""
+        network = self.world.network
+        awake = [member for member in self.running if not member.host.is_paused]
+        for member in awake:
+            audible = [member]
+            for listener in audible:
+                for other in awake:
+                    link = network.way(other.host.address, listener.host.address)
+                    if other not in audible and not (link.is_cut or link.refuses):
+                        audible.append(other)
+            if seen_by(member) - {it.name for it in audible}:
+                return True
+        return False
 
     @property
     def _stable_s(self) -> float:
@@ -418,8 +533,12 @@ class Cluster:
                 whole_s = self._now_s() + self._stable_s
                 self._watch(end_s)
                 if not self._may_be_split:
-                    with rules.REPLICATES if self.promises.has_writes else rules.CONVERGES:
-                        self.promises.judge(self.running, whole_s)
+                    rule = rules.REPLICATES if self.promises.has_writes else rules.CONVERGES
+                    self._demand(rule, lambda: self.promises.judge(self.running, whole_s))
+                else:
+                    self.errors.raise_if_shutting_out(self.views(), self._stable_s)
+            self.errors.raise_unnoticed()
+            self.errors.note_agreement()
             if self._has_news and not self._may_be_split:
                 self.record("all nodes agree")
             self._has_news = False
@@ -436,6 +555,7 @@ class Cluster:
             self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
             self._noticed_s = self._now_s() + self._features.detects_within
         self.late_s, self._impaired_s = 0.0, None
+        self.errors.is_disturbed = False
 
     def _watch(self, end_s: float) -> None:
         """Advance time until the nodes have agreed for a while, and check their idle traffic."""
@@ -465,11 +585,13 @@ class Cluster:
         return self._features.forgets_after if len(known) > 1 else 0.0
 
     def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
-        with rules.CONVERGES:
+        def wait() -> None:
             while (found := wrong()) is not None:
                 if self._now_s() >= end_s:
                     raise violation(*found)
                 self.run(1.0)
+
+        self._demand(rules.CONVERGES, wait)
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
         found = self._who_is_wrong()

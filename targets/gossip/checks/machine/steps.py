@@ -37,6 +37,7 @@ class Membership(FaultRules[Cluster]):
     """A state machine that injects failures, after which all nodes must agree on the membership."""
 
     subject: ClassVar[Implementation]
+    judges_errors: ClassVar[bool] = False
 
     def __init__(self) -> None:
         super().__init__()
@@ -53,7 +54,9 @@ class Membership(FaultRules[Cluster]):
     )
     def begin(self, count: int, seed: int) -> None:
         """Start a small cluster and wait until it converges."""
-        self.cluster = Cluster(self.subject, seed, is_thorough=seed < THOROUGH_SEEDS)
+        self.cluster = Cluster(
+            self.subject, seed, is_thorough=seed < THOROUGH_SEEDS, judges_errors=self.judges_errors
+        )
         self.cluster.start("abcdefgh"[:count])
         self.cluster.settle()
         # The rule `outlive` ages the nodes that declare a time to forget.
@@ -161,14 +164,18 @@ class Membership(FaultRules[Cluster]):
         """Move the wall clock of one host forward or back."""
         self.cluster.set_clock(self.host(one), seconds)
 
+    def check_final_state(self) -> None:
+        """Require that the cluster converges and stays converged."""
+        self.cluster.finish()
+
     def teardown(self) -> None:
-        """Require that the cluster converges and stays converged, unless a step has failed."""
+        """Check the final state unless a step has failed, and close the cluster."""
         if not hasattr(self, "cluster"):
             return
         error = sys.exception()
         try:
             if error is self._outer_error or not isinstance(error, Exception):
-                self.cluster.finish()
+                self.check_final_state()
             else:
                 self.cluster.record_failure(error)
         except Exception as late:  # it ends the story, and is raised again

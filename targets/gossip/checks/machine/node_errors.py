@@ -1,0 +1,241 @@
+"""Keeps the exceptions that the user's nodes survive, and selects the one behind a broken rule.
+
+A correct node may reject a stale message, and only the node knows which messages are stale. A
+rejection therefore fails no history by itself. It becomes the finding once a rule is broken.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import dataclasses
+import enum
+import weakref
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction import rejections
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
+from fuzzfarm.targets.gossip.interface import STRANGER, content_of
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.outcomes import of_exception
+from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.source_lines import SourceLine
+from fuzzfarm.targets.toolkit.world.hosts import World
+from fuzzfarm.targets.toolkit.world.loop import Arrival, Life
+
+OF_THE_NETWORK: Final = (OSError, EOFError)
+"""The errors that injected failures cause in correct code. They include timeouts."""
+Views = Mapping[str, set[str]]
+"""The members that each running node considers alive."""
+
+
+class Route(enum.Enum):
+    """The places at which an exception can end up."""
+
+    CALLER = enum.auto()
+    """The caller of `receive`, in a node without I/O."""
+    EVENT_LOOP = enum.auto()
+    TASK = enum.auto()
+    HANDLER = enum.auto()
+    """An `except` clause of the node."""
+
+
+@dataclasses.dataclass(slots=True, kw_only=True, eq=False)
+class Incident:
+    """An exception in a node, with the message that the node was handling, if that is known."""
+
+    error: Exception
+    route: Route
+    line: SourceLine | None
+    life: Life
+    node: str
+    sender: str
+    message: object
+    time_s: float
+    is_rejection: bool
+    """Whether the node has raised it on purpose, on a message."""
+    is_provoked: bool
+    """Whether the message came from a stranger, or may have been duplicated or delayed."""
+    task: weakref.ref[asyncio.Task[Any]] | None = None
+    """The task that it has ended. A strong reference would keep asyncio from reporting that."""
+
+    @property
+    def site(self) -> object:
+        """A value that all exceptions of one statement share."""
+        return type(self.error), self.line
+
+    @property
+    def is_uncaught(self) -> bool:
+        """Whether it has reached the event loop, or has ended a task that nothing has awaited."""
+        task = None if self.task is None else self.task()
+        return self.route is Route.EVENT_LOOP or getattr(task, "_log_traceback", False)
+
+    @property
+    def summary(self) -> str:
+        """A description that does not quote the input."""
+        kind = type(self.error).__name__
+        if self.is_rejection:
+            return f"a node rejects a peer's message with {kind}"
+        return f"a node raises {kind}" + (" on a peer's message" if self.sender else "")
+
+    def __str__(self) -> str:
+        verb = "catches" if self.route is Route.HANDLER else "raises"
+        text = f"{self.node} {verb} {of_exception(self.error)}"
+        if self.line is not None:
+            text += f" ({self.line.file.rpartition('/')[2]}:{self.line.line})"
+        if self.sender:
+            text += f" on the message {shown(self.message)} from {self.sender}"
+        return text
+
+    def added_to(self, symptom: Violation) -> Violation:
+        """Return a violation that begins with this incident, and has the symptom's crash ID."""
+        effect = symptom.summary.removeprefix("gossip: ")
+        symptom.summary = f"gossip: {self.summary}, and {effect}"
+        symptom.detail = f"{self}; then {symptom.detail}"
+        symptom.args, symptom.facts = (f"{symptom.summary}: {symptom.detail}",), self
+        return symptom
+
+
+class NodeErrors:
+    """The incidents of one world. Without `judges`, the event loop tolerates no exception."""
+
+    def __init__(self, world: World, code: Code | None, *, judges: bool) -> None:
+        self.judges = judges
+        self.is_disturbed = False
+        """Whether the network may deliver duplicated, late or damaged messages now."""
+        self._world, self._code = world, code
+        self._incidents: dict[int, Incident] = {}
+        """The incidents by the identities of their exceptions, oldest first."""
+        self._harmless: set[object] = set()
+        """The sites in spite of which the cluster has converged."""
+        self._agreed_s = 0.0
+        if code is not None:
+            world.tolerates = self._tolerates
+            world.loop.on_failed_task = self._note_task
+
+    def add(self, error: Exception, life: Life, route: Route) -> Incident:
+        """Record an exception, or the further way of one that is known."""
+        if (known := self._incidents.get(id(error))) is not None:
+            known.route = route
+            return known
+        assert self._code is not None, "only the user's nodes are watched"
+        now_s = self._world.loop.time()
+        names = {address: name for name, address in self._world.network.names.items()}
+        arrival = _handled_message(error, life, now_s)
+        sender = "" if arrival is None else names.get(arrival.source, arrival.source)
+        has_message = arrival is not None or any(it.time_s == now_s for it in life.arrivals)
+        incident = self._incidents[id(error)] = Incident(
+            error=error,
+            route=route,
+            line=raising_line(error, self._code.modules),
+            life=life,
+            node=names.get(life.address, life.address),
+            sender=sender,
+            message=None if arrival is None else content_of(arrival.data),
+            time_s=now_s,
+            is_rejection=has_message and self._code.rejection(error) is not None,
+            is_provoked=self.is_disturbed or STRANGER in (sender, names.get(life.address)),
+        )
+        return incident
+
+    def of(self, error: BaseException) -> Incident | None:
+        """Return the incident of an exception, if it has one."""
+        return self._incidents.get(id(error))
+
+    def _tolerates(self, error: Exception, life: Life | None) -> bool:
+        if (known := self.of(error)) is not None:
+            life = known.life  # the garbage collector reports a task from anywhere
+        if life is None or isinstance(error, Violation):
+            return False
+        if isinstance(error, RejectionError):
+            self.add(error.error, life, Route.CALLER)
+            return True
+        return self.add(error, life, Route.EVENT_LOOP).is_rejection and self.judges
+
+    def _note_task(self, task: asyncio.Task[Any], error: Exception, life: Life) -> None:
+        if not isinstance(error, Violation):
+            self.add(error, life, Route.TASK).task = weakref.ref(task)
+
+    def raise_unnoticed(self) -> None:
+        """Raise an exception that has ended a background task, and is no rejection."""
+        for incident in [*self._incidents.values()] if self.judges else ():
+            is_expected = incident.is_rejection or isinstance(incident.error, OF_THE_NETWORK)
+            if incident.is_uncaught and not is_expected:
+                raise incident.error
+
+    def note_agreement(self) -> None:
+        """Record that the cluster has converged in spite of all incidents so far."""
+        self._harmless.update(incident.site for incident in [*self._incidents.values()])
+        self._agreed_s = self._world.loop.time()
+
+    def remark(self) -> None:
+        """Add the rejections that no injected failure explains to the summary of the run."""
+        texts = {
+            f"histories in which {it.summary}, at {it.line.module}:{it.line.line}"
+            for it in [*self._incidents.values()]
+            if it.is_rejection and not it.is_provoked and it.line is not None
+        }
+        for text in sorted(texts):
+            remarks.remark(text)
+
+    def _current(self) -> list[Incident]:
+        """Return the incidents of the running members, latest first."""
+        latest_first = reversed([*self._incidents.values()])
+        return [it for it in latest_first if not it.life.is_dead and it.node != STRANGER]
+
+    def _recent(self) -> list[Incident]:
+        """Return the incidents since the last agreement that the network does not explain."""
+        return [
+            it
+            for it in self._current()
+            if it.time_s >= self._agreed_s
+            and not (it.is_provoked if it.is_rejection else isinstance(it.error, OF_THE_NETWORK))
+        ]
+
+    def raise_if_shutting_out(self, views: Views, within_s: float) -> None:
+        """Raise an uncaught exception of the latest seconds that keeps a cluster split."""
+        incident = self._shutting_out(views)
+        if incident is None or not (self.judges and incident.is_uncaught):
+            return
+        # The first messages after a pause are old ones, which a correct node may reject.
+        if incident.time_s > self._world.loop.time() - within_s / 2:
+            raise incident.error
+
+    def _shutting_out(self, views: Views) -> Incident | None:
+        """Return an incident on a message from a running member that its receiver misses."""
+        for it in self._recent():
+            if it.sender in views and it.node in views and it.sender not in views[it.node]:
+                return it
+        return None
+
+    def behind(self, views: Views) -> Incident | None:
+        """Return the incident that best explains a broken rule, or None if none fits it."""
+        # A task that serves the node for life ends once, unlike the tasks for single messages.
+        ended = [it for it in self._current() if it.task is not None and it.is_uncaught]
+        counts = collections.Counter((it.life, it.site) for it in ended)
+        fatal = [it for it in ended if counts[it.life, it.site] == 1]
+        unusual = [it for it in self._recent() if it.site not in self._harmless]
+        if stopped := set[str]().union(*views.values()) - views.keys():
+            # Of all rejections, only that of a farewell explains why a member stays listed.
+            unusual = [it for it in unusual if not it.is_rejection or it.sender in stopped]
+        unusual.sort(key=lambda it: it.is_rejection)
+        return self._shutting_out(views) or next(iter([*unusual, *fatal]), None)
+
+
+def _handled_message(error: Exception, life: Life, now_s: float) -> Arrival | None:
+    """Return the message on which an exception was raised, or None if that is not clear.
+
+    A task may take messages from a queue, so the variables of the traceback are the best evidence.
+    """
+    variables = (value for it in rejections.frames_of(error) for value in it.f_locals.values())
+    held = [value for value in variables if issubclass(type(value), bytes)]
+    for arrival in reversed(life.arrivals):
+        if any(value is arrival.data for value in held):
+            return arrival
+    fresh = [arrival for arrival in life.arrivals if arrival.time_s == now_s]
+    longest = max(held, key=len, default=b"")  # a stream's reader returns a copy of a part
+    fresh = [arrival for arrival in fresh if longest in arrival.data] or fresh
+    return fresh[-1] if len({arrival.source for arrival in fresh}) == 1 else None
