@@ -7,6 +7,7 @@ import pytest
 from fuzzfarm.targets.gossip.checks import stress
 from fuzzfarm.targets.gossip.checks.bytes import check
 from fuzzfarm.targets.gossip.checks.machine import machine
+from fuzzfarm.targets.gossip.interface import Implementation
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.gossip.reference.store import PREFIX, Store
 from fuzzfarm.targets.gossip.subjects.reference import reference
@@ -63,9 +64,9 @@ SMALL = ("takes-gaps",)
 """The injected bugs that need a cluster of two, because a third node would repair the state."""
 
 
-def play(fault: str) -> None:
+def play(fault: str, subject: Implementation | None = None) -> None:
     """Run the steps for an injected bug in a small cluster, and wait for convergence."""
-    cluster = machine(reference())()
+    cluster = machine(subject or reference())()
     cluster.begin(count=2 if fault in SMALL else 4, seed=1)
     try:
         for name, terms in SHOWN[fault]:
