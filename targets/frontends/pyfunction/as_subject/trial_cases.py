@@ -125,7 +125,8 @@ def run_machine(
     kind = load(check.machine)(subject)
     if steps:
         others = set(rule_names(kind)).difference(steps)
-        kind = type(kind.__name__, (kind,), dict.fromkeys(others))
+        # A trial has only a few cases, so a machine may make each of them more demanding.
+        kind = type(kind.__name__, (kind,), {**dict.fromkeys(others), "is_trial": True})
 
     def make() -> Any:
         use = case.enter_context(rules.watching())
