@@ -7,9 +7,9 @@ rejection therefore fails no history by itself. It becomes the finding once a ru
 from __future__ import annotations
 
 import asyncio
-import collections
 import dataclasses
 import enum
+import traceback
 import weakref
 from collections.abc import Mapping
 from typing import Any, Final
@@ -17,7 +17,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
-from fuzzfarm.targets.gossip.interface import STRANGER, content_of
+from fuzzfarm.targets.gossip.interface import STRANGER, Envelope, content_of
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.outcomes import of_exception
@@ -59,6 +59,7 @@ class Incident:
     """Whether the node has raised it on purpose, on a message."""
     is_provoked: bool
     """Whether the message came from a stranger, or may have been duplicated or delayed."""
+    is_repeated: bool = False
     task: weakref.ref[asyncio.Task[Any]] | None = None
     """The task that it has ended. A strong reference would keep asyncio from reporting that."""
 
@@ -109,6 +110,8 @@ class NodeErrors:
         self._world, self._code = world, code
         self._incidents: dict[int, Incident] = {}
         """The incidents by the identities of their exceptions, oldest first."""
+        self._lines: dict[object, SourceLine | None] = {}
+        self._repeats: dict[object, Incident] = {}
         self._harmless: set[object] = set()
         """The sites in spite of which the cluster has converged."""
         self._agreed_s = 0.0
@@ -130,7 +133,7 @@ class NodeErrors:
         incident = self._incidents[id(error)] = Incident(
             error=error,
             route=route,
-            line=raising_line(error, self._code.modules),
+            line=self._line_of(error, self._code),
             life=life,
             node=names.get(life.address, life.address),
             sender=sender,
@@ -139,7 +142,26 @@ class NodeErrors:
             is_rejection=has_message and self._code.rejection(error) is not None,
             is_provoked=self.is_disturbed or STRANGER in (sender, names.get(life.address)),
         )
+        self._replace_repeat(incident)
         return incident
+
+    def _line_of(self, error: Exception, code: Code) -> SourceLine | None:
+        entries = traceback.walk_tb(error.__traceback__)
+        key = tuple((frame.f_code.co_filename, line) for frame, line in entries)
+        if key not in self._lines:
+            self._lines[key] = raising_line(error, code.modules)
+        return self._lines[key]
+
+    def _replace_repeat(self, new: Incident) -> None:
+        """Keep only the latest of like incidents, because each traceback holds much memory."""
+        key = (new.life, new.sender, new.site, new.is_provoked)
+        old, self._repeats[key] = self._repeats.get(key), new
+        if old is None:
+            return
+        new.is_repeated = old.is_repeated = True
+        # The garbage collector clears the reference to a task just before asyncio reports it.
+        if old.route is not Route.TASK:
+            del self._incidents[id(old.error)]
 
     def of(self, error: BaseException) -> Incident | None:
         """Return the incident of an exception, if it has one."""
@@ -215,8 +237,7 @@ class NodeErrors:
         """Return the incident that best explains a broken rule, or None if none fits it."""
         # A task that serves the node for life ends once, unlike the tasks for single messages.
         ended = [it for it in self._current() if it.task is not None and it.is_uncaught]
-        counts = collections.Counter((it.life, it.site) for it in ended)
-        fatal = [it for it in ended if counts[it.life, it.site] == 1]
+        fatal = [it for it in ended if not it.is_repeated]
         unusual = [it for it in self._recent() if it.site not in self._harmless]
         if stopped := set[str]().union(*views.values()) - views.keys():
             # Of all rejections, only that of a farewell explains why a member stays listed.
@@ -230,10 +251,14 @@ def _handled_message(error: Exception, life: Life, now_s: float) -> Arrival | No
 
     A task may take messages from a queue, so the variables of the traceback are the best evidence.
     """
+    latest = life.arrivals[-1] if life.arrivals else None
+    if latest is not None and isinstance(latest.data, Envelope):  # `receive` gets it at once
+        return latest if latest.time_s == now_s else None
     variables = (value for it in rejections.frames_of(error) for value in it.f_locals.values())
     held = [value for value in variables if issubclass(type(value), bytes)]
+    identities = {*map(id, held)}
     for arrival in reversed(life.arrivals):
-        if any(value is arrival.data for value in held):
+        if id(arrival.data) in identities:
             return arrival
     fresh = [arrival for arrival in life.arrivals if arrival.time_s == now_s]
     longest = max(held, key=len, default=b"")  # a stream's reader returns a copy of a part

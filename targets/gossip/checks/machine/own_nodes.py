@@ -41,6 +41,7 @@ def _weighted(weights: dict[T, int]) -> st.SearchStrategy[T]:
 
 
 _BRIEF: Final = _Kind("brief", range(THOROUGH_SEEDS, OLD_SEEDS))
+_ANY_LONG: Final = _Kind("any but brief", range(100))
 _KINDS: Final = _weighted(
     {
         _BRIEF: 34,
@@ -56,6 +57,8 @@ class OwnCluster(WorstOrders):
     """A revision of `WorstOrders`, which replays the test cases that were stored before."""
 
     judges_errors = True
+    is_trial = False
+    """Whether a few histories decide if a feature holds, so that none of them may be brief."""
     is_brief = False
     damage_seed = 0
 
@@ -63,7 +66,7 @@ class OwnCluster(WorstOrders):
     def prepare(self, data: st.DataObject) -> None:
         """Draw the kind of history, and start its cluster."""
         revisions.mark(data)
-        kind = data.draw(_KINDS)
+        kind = _ANY_LONG if self.is_trial else data.draw(_KINDS)
         self.is_brief = kind is _BRIEF
         count = data.draw(_SIZES)
         seed = kind.seeds[data.draw(st.integers(0, 99)) % len(kind.seeds)]
