@@ -35,8 +35,9 @@ def machine_of(node, declarations=""):
     return machine(own_code.jobs("gossip", node, declarations)[1])
 
 
-def play(node, declarations, steps):
+def play(node, declarations, steps, *, is_brief=False):
     state = machine_of(node, declarations)()
+    state.is_brief = is_brief
     try:
         state.begin(count=3, seed=10)
         for name, arguments in steps:
@@ -80,6 +81,13 @@ def test_steps_fail_only_with_their_bug(node, declarations, bug, steps, message,
     monkeypatch.setenv("GOSSIP_BUG", bug)
     with pytest.raises(KeyError if bug == "raises" else Violation, match=message):
         play(node, declarations, steps)
+
+
+def test_a_brief_history_lasts_until_its_partition_is_noticed(monkeypatch):
+    play(samples.Heartbeats, HEALS, PARTITION[:1], is_brief=True)
+    monkeypatch.setenv("GOSSIP_BUG", "heal")
+    with pytest.raises(Violation, match=DEAD):
+        play(samples.Heartbeats, HEALS, PARTITION[:1], is_brief=True)
 
 
 def test_healing_is_demanded_only_if_it_is_declared():

@@ -7,6 +7,7 @@ from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import crash_id, fingerprint
 from fuzzfarm.targets.gossip import TARGET
 from fuzzfarm.targets.gossip.subjects.reference import reference
+from fuzzfarm.targets.gossip.tests.test_gossip_injected_bugs import wrapped
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -30,8 +31,8 @@ STORED = {
 """The choices that show an injected bug, and the crash key."""
 
 
-def violation_of(fault, choices):
-    case = cases.case_of(TARGET.checks["machine"], reference(), "gossip:machine")
+def violation_of(fault, choices, subject=reference):
+    case = cases.case_of(TARGET.checks["machine"], subject(), "gossip:machine")
     with faults.planted(fault), pytest.raises(Violation) as raised:
         case.run(bytes.fromhex(choices), None)
     return raised.value
@@ -43,6 +44,13 @@ def violation_of(fault, choices):
 def test_stored_choices_keep_their_crash_key(fault):
     choices, key = STORED[fault]
     assert violation_of(fault, choices).oracle == key
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("fault", STORED)
+def test_stored_choices_keep_their_meaning_for_the_users_node(fault):
+    choices, key = STORED[fault]
+    assert violation_of(fault, choices, wrapped).oracle == key
 
 
 @pytest.mark.integration
