@@ -159,8 +159,8 @@ class NodeErrors:
         if old is None:
             return
         new.is_repeated = old.is_repeated = True
-        # The garbage collector clears the reference to a task just before asyncio reports it.
-        if old.route is not Route.TASK:
+        is_crash = old.route is Route.EVENT_LOOP and not (old.is_rejection and self.judges)
+        if not is_crash and old.route is not Route.TASK:  # those two may still be reported
             del self._incidents[id(old.error)]
 
     def of(self, error: BaseException) -> Incident | None:
