@@ -272,7 +272,7 @@ class OwnScheduler:
         try:
             yield
         except Exception as error:  # `wait` raises an accident
-            if self._code.is_rejection(error):
+            if self._code.rejection(error) is not None:
                 self._runs[:] = (
                     run._replace(behavior=Behavior.FAILS) if run.name == name else run
                     for run in self._runs
