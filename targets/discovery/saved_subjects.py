@@ -208,6 +208,10 @@ class _Entries:
                     if new not in table[spelling]:
                         self.document.append((*path, spelling), new)
                         table[spelling] = [*table[spelling], new]
+            elif isinstance(old, dict) and isinstance(value, dict):
+                for new in sorted(value.keys() - {name.replace("-", "_") for name in old}):
+                    self.document.add((*path, spelling), new, value[new])
+                    table[spelling] = {**table[spelling], new: value[new]}
             if table[spelling] is not old:
                 changed[key] = table[spelling]
         return changed

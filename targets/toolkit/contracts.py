@@ -13,6 +13,8 @@ from typing import Any, Final
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.rules import Rule
 
+METHOD_NAMES: Final = "method-names"
+"""The key of the setting `methods` in the settings of a described subject."""
 SETTING: Final = "contract"
 """The key of the contract in the settings that an adapter receives."""
 KEEPS_CONTRACT: Final = Rule(

@@ -16,6 +16,7 @@ from types import CodeType, FrameType, TracebackType
 from typing import Any, Final, NamedTuple
 
 _COMPREHENSION: Final = re.compile(r"(?:\.<locals>)?(?:\.<\w+>)+$")
+_RETURN: Final = re.compile(r"\s*return\b")
 
 
 class Part(enum.StrEnum):
@@ -61,6 +62,8 @@ class LastLine:
     _depth: int = 0
     _raised: dict[FrameType, TracebackType] = dataclasses.field(default_factory=dict)
     _handled: dict[FrameType, TracebackType] = dataclasses.field(default_factory=dict)
+    _returns: dict[FrameType, int] = dataclasses.field(default_factory=dict)
+    """The line of each frame's `return`, after which `with` and `finally` run further lines."""
     _result: object = None
 
     def is_own(self, frame: FrameType) -> bool:
@@ -92,10 +95,13 @@ class LastLine:
             kind, _, entry = argument
             if not issubclass(kind, StopIteration):  # that is how an awaited call returns
                 self._raised[frame] = entry
+                self._returns.pop(frame, None)
         elif event == "line":
             if frame in self._raised:
                 self._handled[frame] = self._raised.pop(frame)
             place = (frame.f_code.co_filename, frame.f_lineno)
+            if _RETURN.match(linecache.getline(*place)):
+                self._returns[frame] = frame.f_lineno
             self.executed.pop(place, None)
             self.executed[place] = str(frame.f_globals["__name__"])
         elif event == "return":
@@ -108,6 +114,7 @@ class LastLine:
         return self._on_event
 
     def _on_end(self, frame: FrameType, result: object, raised: TracebackType | None) -> None:
+        last_line = self._returns.pop(frame, frame.f_lineno)
         if raised is not None:
             frames = traceback.walk_tb(raised)
             own = [(inner, line) for inner, line in frames if self.is_own(inner)]
@@ -115,7 +122,7 @@ class LastLine:
             self.found, self._result = SourceLine.of(inner, line, Part.RAISED), None
         elif result is None or result is not self._result:
             # A wrapper that only passes a result on says less than the function that made it.
-            self.found, self._result = SourceLine.of(frame, frame.f_lineno, Part.RETURNED), result
+            self.found, self._result = SourceLine.of(frame, last_line, Part.RETURNED), result
 
 
 def _is_returning(frame: FrameType) -> bool:

@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Step, indented
-from fuzzfarm.targets.toolkit.source_lines import SourceLine
+from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 LONGEST_SLEEP_S: Final = 70
 """The real seconds that a test may wait for a store whose clock it cannot replace."""
@@ -52,6 +52,7 @@ class StoreScript:
         names = [name for name, _ in operations]
         self._waited_s = sum(arguments[0] for name, arguments in operations if name == "wait")
         self._copies_folder = "reopen_unclosed" in names
+        self._ends_closed = "close" in names
         given = [*self._shape.make.args, *self._shape.make.keywords.values()]
         self._is_given_clock = any(map(callable, given))
         use = seen.use
@@ -78,6 +79,7 @@ class StoreScript:
         definitions: Sequence[str] = (),
     ) -> Story:
         """Return the story that makes the store, and goes on with these steps."""
+        is_deadlock = line is not None and line.part is Part.WAITS
         return Story(
             imports=[
                 *self._spelling.imports,
@@ -87,7 +89,9 @@ class StoreScript:
             definitions=definitions,
             clock=self.clock,
             variables=self.variables,
-            steps=[*self.creation(), *steps],
+            opening=self.creation(),
+            closing=[] if self._ends_closed or is_deadlock else self.closing(),
+            steps=steps,
             last=last,
             check=check,
             line=line,

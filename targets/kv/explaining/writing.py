@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Sequence
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
@@ -15,7 +16,7 @@ from fuzzfarm.targets.kv.explaining.scripting import REOPENINGS, StoreScript, nu
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.scripts import Script, Step, indented
+from fuzzfarm.targets.toolkit.scripts import Script, Step
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 
@@ -53,18 +54,16 @@ class Writer:
             outcome = story_scripts.outcome_of(made)
         if not self._script.is_possible:
             return demand.words, None
-        check = demand.statements
-        closing = [] if last.name in ("close", *REOPENINGS) else self._script.closing()
-        if closing and can_replay(self._error):  # an open store's thread may keep pytest alive
-            check = ["try:", *indented(check), "finally:", *indented(closing)]
         story = self._script.story(
             [*self._script.steps(self._story[:-1]), *map(Step, before)],
             Step(call, outcome),
-            check,
+            demand.statements,
             line=self._line(),
             imports=imports,
             definitions=[self._finder()],
         )
+        if not can_replay(self._error):  # a store that hangs may also hang in `close`
+            story = dataclasses.replace(story, closing=())
         return demand.words, story.script()
 
     def _last_lines(self) -> list[str]:

@@ -30,7 +30,7 @@ from fuzzfarm.targets.kv.interface import (
     Implementation,
     Trait,
 )
-from fuzzfarm.targets.kv.subjects import aliases, method_names
+from fuzzfarm.targets.kv.subjects import aliases, clock_samples, method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.method_samples import TIME_TO_LIVE, MethodSamples
 from fuzzfarm.targets.kv.subjects.python_client import Store
@@ -55,7 +55,6 @@ _FURTHER: Final = (
 _MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
 _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
-_REAL_WAIT_S: Final = 1.2
 _KEYS_IN_A_CASE: Final = 3
 
 
@@ -89,10 +88,12 @@ def adapt(sampler: Sampler) -> Implementation:
     if "set" in shape.reporting and (features.capacity or longest < LONGEST):
         second_methods.pop("set", None)  # an operator cannot return False for a full store
     _name_uncalled_methods(shape, store, second_methods.values(), is_private=is_private)
+    former_operations = frozenset(method_names.basic_methods(store, {})) & {*shape.methods}
+    shape = clock_samples.without_real_clock(shape, has_threads=timers is Timers.NEEDED)
     subject = OwnStore(
         **_fields_of(shape),
         operations=frozenset(shape.methods),
-        former_operations=frozenset(method_names.basic_methods(store, {})) & {*shape.methods},
+        former_operations=former_operations,
         is_private=is_private,
         longest=longest,
         takes_path=life_cycle.takes_path(shape.make),
@@ -124,8 +125,9 @@ def _fields_of(shape: Shape) -> dict[str, Any]:
 def _with_aliases(subject: OwnStore, second_methods: Mapping[str, str]) -> OwnStore:
     groups: dict[Aliases, dict[str, str]] = {}
     for operation, name in second_methods.items():
-        group = Aliases.SET if operation == "set" else Aliases.OTHERS
-        groups.setdefault(group, {})[operation] = name
+        if operation in subject.operations:
+            group = Aliases.SET if operation == "set" else Aliases.OTHERS
+            groups.setdefault(group, {})[operation] = name
     variants = {
         group: dataclasses.replace(subject, **_fields_of(aliases.applied(subject.shape, methods)))
         for group, methods in groups.items()
@@ -177,7 +179,7 @@ def _learn_expiry_and_counters(
             remarks.leave_out(method_names.call_of(operation))
     calls = _with_observed_units(samples.calls)
     samples.calls = dataclasses.replace(calls, shape=_learned(sampler, calls))
-    _require_virtual_time(samples.calls)
+    clock_samples.require_virtual_time(samples.calls)
     if not features.lifetime:
         _require_lasting_keys(sampler, samples.calls)
 
@@ -346,26 +348,4 @@ def _require_lasting_keys(sampler: Sampler, calls: Calls) -> None:
         raise FarmError(
             f"{calls.shape.code.name} drops a key that was set without a time to live: if that is "
             "intended, declare lifetime = SECONDS in its entry in [tool.fuzzfarm.subjects]"
-        )
-
-
-def _require_virtual_time(calls: Calls) -> None:
-    """Raise FarmError if keys expire by a real clock, such as a server's."""
-    if not calls.shape.sets_deadlines:
-        return
-    try:
-        calls.set_briefly("sample", "value")
-        calls.timeline.wait(100)
-        is_real = calls.get("sample") is not None
-        if is_real:
-            time.sleep(_REAL_WAIT_S)
-            is_real = calls.get("sample") is None
-        calls.delete("sample")
-    except Exception:  # this is a crash, which the machine will find
-        return
-    if is_real:
-        raise FarmError(
-            f"the keys of {calls.shape.code.name} expire by a clock that cannot be replaced, such "
-            "as that of a server: test it with "
-            "fuzzfarm.targets.kv.subjects.python_client"
         )

@@ -64,7 +64,7 @@ class Shape:
     takes_pairs: bool = False
     """Whether `set_many` takes a list of pairs, and not a mapping."""
     batch_report: str = ""
-    """The `report_of` a `set_many` that has succeeded."""
+    """The `report_of` a `set_many` that has succeeded, or "" if none has."""
 
     @property
     def name(self) -> str:
@@ -232,11 +232,11 @@ class Calls:
             return REJECTED
         return result
 
-    def set_briefly(self, key: str, value: str) -> None:
-        """Write a key that expires after a second, if the store offers that."""
-        self.set(key, value, 1 if self.shape.sets_expiry else None)
+    def set_briefly(self, key: str, value: str, seconds: int = 1) -> None:
+        """Write a key with a time to live, if the store offers that."""
+        self.set(key, value, seconds if self.shape.sets_expiry else None)
         if not self.shape.sets_expiry and "expire" in self.shape.methods:
-            self.expire(key, 1)
+            self.expire(key, seconds)
 
     def add(self, key: str, value: str, ttl: float | None) -> object:
         """Write a key that is missing. Return whether that was done, or UNKNOWN or REJECTED."""
@@ -327,7 +327,7 @@ class Calls:
     def set_many(self, pairs: Pairs, ttl: float | None) -> object:
         """Write several keys. Return REJECTED unless the store reports its usual success."""
         result = self.raw("set_many", pairs, ttl)
-        if result is REJECTED or report_of(result, len(pairs)) != self.shape.batch_report:
+        if self.shape.batch_report not in ("", report_of(result, len(pairs))):
             return REJECTED
         return result
 

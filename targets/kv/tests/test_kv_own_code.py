@@ -2,7 +2,6 @@
 
 import asyncio
 import datetime
-import threading
 import time
 
 import pytest
@@ -13,7 +12,6 @@ from fuzzfarm.targets.kv.subjects import python_client, reference_store
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.tests.own_code import jobs
-from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 BUGS = set()
@@ -235,13 +233,6 @@ def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
     search(Lazy)
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("name", ["set-keeps-end", "counter-forgets-end", "memory-leaks"])
-def test_an_injected_bug_of_the_reference_is_found_through_the_interface(name):
-    with faults.planted(name), pytest.raises(Violation):
-        search(reference_store.ReferenceStore, examples=300)
-
-
 def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
     state = machine(jobs("kv", Fleeting, "lifetime=30&capacity=4")[1])()
     try:
@@ -265,22 +256,3 @@ def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
 def test_a_store_that_does_not_fit_is_refused_with_the_cause(code, message):
     with pytest.raises(FarmError, match=message):
         jobs("kv", code)
-
-
-class Threaded(dict):
-    def set(self, key, value, ttl=None):
-        self[key] = value
-        if ttl:
-            threading.Timer(ttl / 100, self.pop, (key, None)).start()
-
-
-def test_a_store_with_a_real_clock_is_refused_instead_of_blamed(monkeypatch):
-    timers = []
-
-    def start_later(timer):  # a busy machine must not decide when the timer fires
-        timers.append(timer)
-
-    monkeypatch.setattr(threading.Timer, "start", start_later)
-    monkeypatch.setattr(time, "sleep", lambda _: timers.pop().run())
-    with pytest.raises(FarmError, match="a clock that cannot be replaced"):
-        jobs("kv", Threaded)

@@ -1,6 +1,9 @@
 """The check `concurrent` finds races in the user's store, and raises no alarm on a correct one."""
 
+import contextlib
+import functools
 import threading
+import types
 
 import pytest
 
@@ -8,6 +11,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operatio
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Plan
 from fuzzfarm.targets.kv.tests import racing
+from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.tests import findings, own_code, races
 from fuzzfarm.targets.tests.machine_findings import pasted, transcript
 from fuzzfarm.targets.toolkit.source_lines import Part
@@ -148,6 +152,27 @@ def test_a_deadlock_leaves_no_thread_and_no_held_lock():
         assert violation.oracle == "concurrent: deadlock in Deadlocking.incr and Locked.delete"
     assert threading.active_count() <= threads_before
     assert not racing.GLOBAL_LOCK.locked()
+
+
+@needs_switches
+@pytest.mark.integration
+def test_instrumented_code_has_the_switch_points_of_a_replay():
+    def count(rows):
+        with contextlib.suppress(KeyError):
+            rows["a"] = rows["b"] + 1 if rows else 0
+
+    def points():
+        run = threads.Threads(__name__.__eq__, (), has_workers=False).run
+        return run(([functools.partial(count, rows) for rows in ({}, {"a": 1})], [])).points
+
+    plain = points()
+    code, added, number = atheris_internals.patch(count.__code__, counts=True, compares=False)
+    counters = [types.SimpleNamespace(hits=0) for _ in range(number)]
+    constants = atheris_internals.settled(added, counters, range(1, 256), int)
+    count.__code__ = code.replace(co_consts=(*count.__code__.co_consts, *constants))
+
+    assert points() == plain
+    assert any(counter.hits for counter in counters)
 
 
 def test_a_store_that_is_bound_to_one_thread_is_reported():

@@ -27,7 +27,7 @@ REMOVE = ("remove_job", "a")
 DUE = ("tick_on_time", "a")
 LATER = ("tick", ("now", 400))
 PERSISTENT = "persistent=true"
-OTHER_NAMES = "methods=add_interval:plan,remove:forget,run_due:step"
+OTHER_NAMES = "methods.add_interval=plan&methods.remove=forget&methods.run_due=step"
 
 CORRECT = [
     *((code, "grace=1") for code in (timers.LoopTimers, timers.TimersAndTick, timers.TaskPerJob)),
@@ -229,7 +229,7 @@ def test_each_instance_is_closed_and_its_folder_removed_even_after_a_failure(mon
     ("code", "declarations", "message"),
     [
         (timers.OtherNames, "", 'set methods = { add = "NAME" }'),
-        (timers.Intervals, "methods=run_due:step", "methods.run_due names 'step'"),
+        (timers.Intervals, "methods.run_due=step", "methods.run_due names 'step'"),
         (timers.Intervals, PERSISTENT, "a job's callback cannot be saved"),
         (samples.Once, PERSISTENT, "no parameter such as `folder` or `path`"),
     ],

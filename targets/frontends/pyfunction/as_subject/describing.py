@@ -96,13 +96,15 @@ def _declarations(
             table = {key.replace("_", "-"): value for key, value in entry.declarations.items()}
             where = where if options else entry.where
     for key, texts in options.items():
-        table[key.replace("_", "-")] = _value(texts)
+        outer, _, operation = key.partition(".")
+        if outer == _METHODS and operation and isinstance(table.get(_METHODS, {}), dict):
+            table[_METHODS] = {**table.get(_METHODS, {}), operation: ",".join(texts)}
+        else:
+            table[key.replace("_", "-")] = _value(texts)
     hints = typing.get_type_hints(entry_class)
     for key, value in table.items():
         if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
             table[key] = value.split(",")
-        elif isinstance(value, str) and key == _METHODS:
-            table[key] = dict(pair.partition(":")[::2] for pair in value.split(","))
     parsed: Any = read(entry_class, table, where, dashes=True)
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
@@ -111,7 +113,7 @@ def _declarations(
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
     if methods := values.pop(_METHODS, None):
-        settings[_METHODS] = _methods(methods, operations, where)
+        settings[contracts.METHOD_NAMES] = _methods(methods, operations, where)
     provides, lacks = (frozenset(values.pop(key)) for key in _TRAITS)
     shape = values.pop("shape")
     written = {key: table[key] for key in values if key in table}

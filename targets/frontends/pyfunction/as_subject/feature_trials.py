@@ -101,6 +101,10 @@ class FeatureTrials:
         """
         began_s = time.monotonic()
         line = trial.declaration
+        if any(key.startswith(f"{trial.key}: ") for key in self.open_crashes):
+            # The check of this name has found a failure, which a short trial may miss.
+            self._settle(line, Holding.UNDECIDED, 0, features.BLOCKED)
+            return
         try:
             subject = self.adapted(line)
         except (BrokenSampleError, FarmError) as error:

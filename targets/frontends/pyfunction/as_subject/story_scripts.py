@@ -87,6 +87,9 @@ class Story:
     clock: FakeClock = FakeClock()
     variables: Sequence[str] = ()
     """The assignments of the variables that the fake clocks read."""
+    opening: Sequence[Step] = ()
+    closing: Sequence[str] = ()
+    """The statements with which the test undoes `opening`. A thread could keep pytest running."""
     steps: Sequence[Step]
     last: Step
     """The call that fails, with its outcome."""
@@ -124,10 +127,11 @@ class Story:
         before = [*self.variables, *(f"{name} = {new}" for name, new in self.clock.patches())]
         if self.clock.use.reads_dates:
             before.append(f"frozen = {self._freezing}.start()")
+        earlier = [*self.opening, *self.steps]
         if not self.is_asynchronous:
-            return [*map(Step, before), *self.steps, self.last]
+            return [*map(Step, before), *earlier, self.last]
         ending = f"return {self.last.code}" if is_expression(self.last.code) else self.last.code
-        steps = _coroutine([*before, *(step.code for step in self.steps), ending])
+        steps = _coroutine([*before, *(step.code for step in earlier), ending])
         if not self.has_virtual_loop:
             return [Step(steps), Step("asyncio.run(steps())", self.last.outcome)]
         run = Step("loop.run_until_complete(steps())", self.last.outcome)
@@ -135,6 +139,9 @@ class Story:
 
     def _test(self) -> list[str]:
         body = [*(step.code for step in self.steps), *self.check]
+        if self.closing:
+            body = ["try:", *indented(body), "finally:", *indented(self.closing)]
+        body = [*(step.code for step in self.opening), *body]
         if self.clock.use.reads_dates:
             body = [f"with {self._freezing} as frozen:", *indented(body)]
         patches = (f'monkeypatch.setattr("{name}", {new})' for name, new in self.clock.patches())

@@ -14,17 +14,18 @@ _MOST_NAMED: Final = 15
 
 def report(kind: type, called: Collection[str]) -> None:
     """Add the other public methods of a class to the summary, except the standard library's."""
+    functions = [inspect.getattr_static(kind, name, None) for name in called]
     public = {
         name
         for base in kind.__mro__
         if base.__module__.partition(".")[0] not in sys.stdlib_module_names
         for name, member in vars(base).items()
-        if inspect.isfunction(member) and not name.startswith("_")
+        if inspect.isfunction(member) and not name.startswith("_") and member not in functions
     }
     uncalled = sorted(public.difference(called))
     if not uncalled:
         return
-    names = ", ".join(uncalled[:_MOST_NAMED])
+    names = ", ".join(f"{name}()" for name in uncalled[:_MOST_NAMED])
     if len(uncalled) > _MOST_NAMED:
         names += f" and {len(uncalled) - _MOST_NAMED} more"
-    remarks.unchecked(f"the methods never called: {names}", 'methods.OPERATION = "NAME"')
+    remarks.unchecked(f"{names}, which the run never called", 'methods.OPERATION = "NAME"')

@@ -17,10 +17,11 @@ def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     from fuzzfarm.targets.gossip.checks.machine.schedules import WorstOrders
 
     absent = {name: None for name, applies in _rules(subject).items() if not applies}
-    usual = type("Cluster", (WorstOrders,), {"subject": subject, **absent})
+    attributes = {"subject": subject, **absent}
     if subject.code is None:
-        return usual
-    return type("Cluster", (OwnCluster,), {"subject": subject, "former": usual, **absent})
+        return type("Cluster", (WorstOrders,), attributes)
+    former = type("Cluster", (WorstOrders,), {**attributes, "has_frozen_rules": True})
+    return type("Cluster", (OwnCluster,), {**attributes, "former": former})
 
 
 def _rules(subject: Implementation) -> dict[str, object]:

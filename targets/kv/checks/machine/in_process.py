@@ -18,6 +18,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_data import (
     ANY_KEYS,
     ANY_VALUE,
     KEYS,
+    NUMBERS,
     SECONDS,
     SHARED_PREFIX,
     VALUES,
@@ -43,6 +44,7 @@ _TTL: Final = st.none() | _SECONDS
 _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
 _ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
+_READS: Final = ("contains", "length", "keys", "ttl", "items", "get_many", "values")
 _BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
@@ -66,6 +68,7 @@ class _FirstRules(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self._has_repeated = self._has_filled = False
+        self._last_reads: Sequence[str] = ()
 
     @functools.cached_property
     def steps(self) -> StoreSteps:
@@ -75,7 +78,7 @@ class _FirstRules(RuleBasedStateMachine):
     def teardown(self) -> None:
         """Make the last reads, and close the store."""
         if "steps" in vars(self):
-            self.steps.finish()
+            self.steps.finish(self._last_reads)
 
     def _key(self, key: str) -> str:
         return self.steps.used_keys[KEYS.index(key)]
@@ -156,6 +159,8 @@ class _FirstRules(RuleBasedStateMachine):
 class FormerMachine(_FirstRules):
     """The machine that replays the test cases of earlier releases."""
 
+    has_frozen_rules = True
+
     def __init__(self) -> None:
         super().__init__()
         self.steps.cleans_up = True  # a stored crash may be one of these deletions
@@ -187,6 +192,13 @@ class StoreMachine(_FirstRules):
             self.steps.remove_later(self.steps.used_keys)
         if not self.subject.is_private:
             self.steps.remove_stale(self.steps.used_keys)
+        # A call costs far less than the choice of a rule, so these come without a step.
+        reads = [name for name in _READS if name in self.subject.operations]
+        first = self._lot % (len(reads) + 1)
+        self._last_reads = reads[first : first + 2]
+        if data.draw(st.booleans()):
+            for key, value in zip(KEYS, VALUES, strict=False):
+                self.set(key, value, None)
 
     def may_repeat(self) -> bool:
         """Return whether this is one of the few test cases with `repeat`."""
@@ -225,6 +237,13 @@ class StoreMachine(_FirstRules):
     def outlive(self, key: str, value: str, seconds: int) -> None:
         """Write a key, and let it expire."""
         self.steps.outlive(self._key(key), value, seconds)
+
+    @_needs("incr")
+    @rule(key=_KEYS, start=st.sampled_from(NUMBERS), ttl=_TTL)
+    def count_from(self, key: str, start: str, ttl: int | None) -> None:
+        """Write a number, and add to it."""
+        self.set(key, start, ttl)
+        self.incr(key, 1)
 
     @_needs("add")
     @rule(key=_KEYS, value=_MOSTLY_PLAIN, ttl=_TTL)

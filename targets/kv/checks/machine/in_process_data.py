@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 KEYS: Final = ("a", "b", "ab")
 VALUES: Final = ("x", "y", "5", "0", "", "long" * 10)
 SECONDS: Final = (2, 5, 1, 60)
+_LARGE_NUMBERS: Final = tuple(str(2**bits - 1) for bits in (31, 53, 63))
+NUMBERS: Final = ("5", "0", "9", *_LARGE_NUMBERS)
 SHARED_PREFIX: Final = "fuzzfarm-"
 """The beginning of the unusual keys in a store that may hold the data of others."""
 
@@ -43,7 +45,7 @@ _UNUSUAL_VALUES: Final = (
     "e\u0301\xe9\u65e5\U0001f600",
     "\x1f\x8b\x08\x80\x04",  # the beginnings of gzip and pickle data
     *("007", "-1", "1.50", "1e3", "null", "None", "true", "[]", '"x"'),
-    *(str(2**bits - 1) for bits in (31, 53, 63)),
+    *_LARGE_NUMBERS,
 )
 _PATTERNS: Final = ("abcdefghi", "\xe9\u65e5x")
 _SIZES: Final = (300, 1100, 5000, 70_000)

@@ -25,6 +25,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     size_of,
 )
 from fuzzfarm.targets.kv.interface import (
+    OF_WHOLE_STORE,
     REJECTED,
     RESULT_TRAITS,
     UNKNOWN,
@@ -106,8 +107,11 @@ class StoreSteps:
         if self.cleans_up:
             self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
 
-    def finish(self) -> None:
-        """Read each key now and after each deadline unless a step has failed, and then close."""
+    def finish(self, first_reads: Sequence[str] = ()) -> None:
+        """Read each key now and after each deadline unless a step has failed, and then close.
+
+        The operations in `first_reads` come before `get`, which may remove an expired key.
+        """
         with self._cleanup:
             if sys.exception() is not None:
                 return
@@ -116,9 +120,18 @@ class StoreSteps:
             for time_s in sorted({self.timeline.elapsed_s, *after}):
                 if time_s >= self.timeline.elapsed_s:
                     self.wait(time_s - self.timeline.elapsed_s)
-                    for key in self.used_keys:
-                        self.get(key)
+                    for name in (*first_reads, "get"):
+                        self._read_all(name)
             self.close()
+
+    def _read_all(self, name: str) -> None:
+        if name in OF_WHOLE_STORE:
+            self._list(name)
+        elif name == "get_many":
+            self.get_many(tuple(self.used_keys))
+        else:
+            for key in self.used_keys:
+                getattr(self, name)(key)
 
     def close(self) -> None:
         """Close the store. An error in that is a crash."""
@@ -351,6 +364,10 @@ class StoreSteps:
         applied.count()
         line = f"{self.subject.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
         if bounds := in_process_listings.broken_bounds(name, result, listed):
+            if name == "length":
+                line += f", not {bounds.least}"
+                if bounds.most > bounds.least:
+                    line += f" to {bounds.most}"
             self._blame(name, dict.fromkeys((*self.used_keys, *listed)), line, bounds, applied)
         self._record(line)
 

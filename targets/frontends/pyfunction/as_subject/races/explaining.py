@@ -51,8 +51,7 @@ def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None])
     """Return the explanation. Only two calls with one switch between them have a script."""
     plan, spelled = race.plan, race.contest.spelled
     calls = plan.concurrent_and_after
-    interrupted = (call for call in (*plan.first, *plan.second) if call.name in race.interrupted)
-    methods = {spelled(call).partition("(")[0] for call in interrupted}
+    method = spelled(race.interrupted).partition("(")[0] if race.interrupted else ""
     script = None
     is_short = len(plan.first) == len(plan.second) == 1 and len(race.played.course.switches) <= 1
     if is_short and (shown := _as_scripted(race)) is not None:
@@ -63,7 +62,7 @@ def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None])
         function=Spelling.of(race.contest.code).function,
         summary=check.summary(race),
         expected=_expected(race),
-        needs=tuple(f"a switch within {method}" for method in sorted(methods)),
+        needs=(f"a switch within {method}",) if method else (),
         script=script,
     )
 

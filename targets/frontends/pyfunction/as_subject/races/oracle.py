@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races import playing, threads
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Contest, Plan
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.playing import Outcomes, Played, Raised
@@ -55,10 +56,11 @@ class Race:
         return None
 
     @property
-    def interrupted(self) -> list[str]:
-        """The operations within which the switches are."""
+    def interrupted(self) -> Operation | None:
+        """The call within which the first switch is."""
         callers = (self.plan.first, self.plan.second)
-        return sorted({callers[it.caller][it.call].name for it in self.played.course.switches})
+        calls = (callers[pause.caller][pause.call] for pause in self.played.course.switches)
+        return next(calls, None)
 
     @property
     def key(self) -> str:
@@ -70,7 +72,8 @@ class Race:
             error = self.played.results[position]
             line = story_scripts.raising_line(error, self.contest.code.modules)
             return f"concurrent: {type(error).__name__} in {line.function if line else 'a call'}"
-        return f"concurrent: no serial order, within {' and '.join(self.interrupted) or 'a call'}"
+        call = self.interrupted
+        return f"concurrent: no serial order, within {call.name if call else 'a call'}"
 
 
 def race_in(contest: Contest, plan: Plan) -> Race | None:
@@ -145,6 +148,8 @@ def _runs(contest: Contest, plan: Plan, *, is_thorough: bool) -> Iterator[Played
         uninterrupted = playing.with_switches(contest, plan, ())
         yield uninterrupted
         points = uninterrupted.course.points
+        if uninterrupted.course.other_points and not points:
+            return  # the plan with these callers in the other order has switches that replay
     if not points and not contest.is_asynchronous:
         remarks.remark("cases in plain threads, whose races may not replay")
         for _ in range(REPLAY_TRIES if is_thorough else SEARCH_TRIES):

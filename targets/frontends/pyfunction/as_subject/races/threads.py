@@ -40,9 +40,9 @@ _POLL_S: Final = 0.0002
 _WATCH_S: Final = 0.05
 _OWN_STATUS: Final = "/proc/thread-self/stat"
 _STORES: Final = frozenset(
-    dis.opmap[name] for name in ("STORE_ATTR", "STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
+    dis.opmap[name] for name in ("STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
 )
-"""The instructions before which a switch separates the read and the write of one line."""
+"""A switch before these, or before `STORE_ATTR`, separates the read and the write of one line."""
 
 
 class _Abandoned(BaseException):
@@ -70,6 +70,17 @@ def run_freely(calls: tuple[Calls, Calls]) -> None:
         at_once(2, work)
     finally:
         sys.setswitchinterval(usual_s)
+
+
+def _is_at_write(frame: FrameType) -> bool:
+    """Return whether the next instruction is a write by the code itself.
+
+    Instrumented code counts branches in attributes of its constants, which a replay does not.
+    """
+    instructions, offset = frame.f_code.co_code, frame.f_lasti
+    if instructions[offset] == dis.opmap["STORE_ATTR"]:
+        return instructions[offset - 2] not in (dis.opmap["LOAD_CONST"], dis.EXTENDED_ARG)
+    return instructions[offset] in _STORES
 
 
 def _own_frame() -> FrameType:
@@ -172,7 +183,7 @@ class Threads:
                 status_file, caller.status_file = caller.status_file, None
                 if status_file is not None:
                     os.close(status_file)
-        self._course.points = self._callers[0].points
+        self._course.points, self._course.other_points = (each.points for each in self._callers)
         return self._course
 
     def _wait_for_end(self) -> list[_Caller]:
@@ -236,9 +247,7 @@ class Threads:
             nonlocal has_returned
             if event == "line":
                 self._point(caller, frame, None)
-            elif event == "opcode" and (
-                has_returned or frame.f_code.co_code[frame.f_lasti] in _STORES
-            ):
+            elif event == "opcode" and frame.f_lineno and (has_returned or _is_at_write(frame)):
                 self._point(caller, frame, frame.f_lasti)
             elif event == "return":  # a generator may go on in another thread
                 frame.f_trace_opcodes = False

@@ -1,0 +1,86 @@
+"""Shows whether the user's store reads a clock that cannot be replaced, such as SQLite's `now`."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import time
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+
+_REAL_WAIT_S: Final = 1.2
+_LONG_S: Final = 3600
+_KEY: Final = "sample"
+_ARGUMENTS: Final[dict[str, tuple[Any, ...]]] = {
+    **dict.fromkeys(("get", "ttl", "contains", "pop"), (_KEY,)),
+    **dict.fromkeys(("length", "keys", "values", "items", "sweep"), ()),
+    "expire": (_KEY, _LONG_S),
+    "incr": (_KEY, 1),
+    "add": (_KEY, "new", None),
+    "get_many": ([_KEY],),
+}
+"""A call of each operation that has to know whether a key has expired."""
+
+
+def require_virtual_time(calls: Calls) -> None:
+    """Raise FarmError if keys expire by a real clock, such as a server's."""
+    if not calls.shape.sets_deadlines:
+        return
+    try:
+        calls.set_briefly(_KEY, "value")
+        calls.timeline.wait(100)
+        is_real = calls.get(_KEY) is not None
+        if is_real:
+            time.sleep(_REAL_WAIT_S)
+            is_real = calls.get(_KEY) is None
+        calls.delete(_KEY)
+    except Exception:  # this is a crash, which the machine will find
+        return
+    if is_real:
+        raise _refusal(calls.shape)
+
+
+def without_real_clock(shape: Shape, *, has_threads: bool) -> Shape:
+    """Return the shape without the operations that compare a virtual deadline with the real time.
+
+    Virtual time begins in the past. Such an operation has another result if it begins today.
+    """
+    with Timeline(is_asynchronous=True, has_threads=has_threads) as timeline:
+        usual = _results(shape, timeline)
+    today_s = float(int(time.time()))
+    with Timeline(begin_s=today_s, is_asynchronous=True, has_threads=has_threads) as timeline:
+        today = _results(shape, timeline)
+    real = [operation for operation in today if usual.get(operation) != today[operation]]
+    if "get" in real:
+        raise _refusal(shape)
+    if real:
+        names = ", ".join(shape.methods[operation] for operation in real)
+        remarks.leave_out(f"{names} (the clock cannot be replaced there)")
+    methods = {key: name for key, name in shape.methods.items() if key not in real}
+    return dataclasses.replace(shape, methods=methods)
+
+
+def _results(shape: Shape, timeline: Timeline) -> dict[str, tuple[bool, object]]:
+    """Return whether each operation finds a live key, and the value that it leaves."""
+    results = {}
+    for operation in filter(shape.methods.__contains__, _ARGUMENTS):
+        with contextlib.suppress(Exception), contextlib.ExitStack() as cleanup:
+            calls = shape.calls(timeline)  # an error is a crash, which the machine will find
+            cleanup.callback(calls.instance.close)
+            cleanup.callback(calls.delete, _KEY)
+            calls.set_briefly(_KEY, "5", _LONG_S)
+            result = getattr(calls, operation)(*_ARGUMENTS[operation])
+            results[operation] = result not in (None, False, [], [None]), calls.get(_KEY)
+    return results
+
+
+def _refusal(shape: Shape) -> FarmError:
+    return FarmError(
+        f"the keys of {shape.code.name} expire by a clock that cannot be replaced, such as that of "
+        "a server or a database: take the time from Python, or test the store with "
+        "fuzzfarm.targets.kv.subjects.python_client"
+    )

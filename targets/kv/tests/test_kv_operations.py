@@ -1,0 +1,184 @@
+"""The machine tests all usual operations of the user's store, and opens and closes it."""
+
+import collections
+import time
+
+import pytest
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.kv.checks.machine import in_process
+from fuzzfarm.targets.kv.checks.machine.in_process_data import SIMILAR_KEYS
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreLog, StoreSteps
+from fuzzfarm.targets.kv.tests import usual_stores as stores
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.tests import findings, machines
+from fuzzfarm.targets.tests.machine_findings import MOST_LINES, machine_of, played, searched
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+RENAMED = "methods.get=fetch&methods.delete=forget&methods.touch=prolong"
+BUGS = {
+    (stores.Plain, ""): stores.VALUE_BUGS,
+    (stores.Cache, ""): (
+        *("item-sees-expired", "add-sees-expired", "add-ignores-ttl", "touch-revives"),
+        *("misses-empty", "pop-keeps", "counts-one-more", "merges-values"),
+        *("deletes-while-iterating", "clear-keeps-timed", "sweeps-early", "sweep-stops"),
+        *("batch-sees-expired", "batch-ignores-ttl", "batch-stops"),
+    ),
+    (stores.Cache, "provides=set-many"): ("batch-writes-nothing",),
+    (stores.Renamed, RENAMED): ("touch-revives",),
+    (stores.Recent, "capacity=4&evicts=lru"): ("read-is-no-use", "overwrite-is-no-use"),
+    (stores.Journal, "persistent=true"): ("forgets-deletions", "buffers"),
+    (stores.InThread, ""): ("drops-binary",),
+    (stores.WithTimerThreads, ""): ("keeps-timer",),
+    (stores.WithTwoClocks, ""): (),
+}
+
+
+@pytest.fixture(autouse=True)
+def fresh(monkeypatch):
+    monkeypatch.setattr(stores, "BUGS", set())
+    monkeypatch.setattr(remarks, "_counts", collections.Counter())
+
+
+def search(code, declarations="", examples=60):
+    machines.run(machine_of("kv", code, declarations)[0], examples, 1)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("code", "declarations"), BUGS)
+def test_a_correct_store_passes(code, declarations):
+    search(code, declarations)
+
+
+@pytest.mark.integration
+@pytest.mark.core_cases("add-sees-expired", "strips", "buffers", "read-is-no-use")
+@pytest.mark.parametrize(
+    ("subject", "bug"),
+    [pytest.param(subject, bug, id=bug) for subject, bugs in BUGS.items() for bug in bugs],
+)
+def test_a_bug_is_found_and_its_test_guards_the_fix(subject, bug, request):
+    stores.BUGS.add(bug)
+    source = findings.source_of(searched("kv", *subject, examples=3000))
+
+    assert len(source.splitlines()) <= MOST_LINES
+    assert not findings.passes(source, request), source
+    stores.BUGS.clear()
+    assert findings.passes(source, request), source
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("bug", stores.KEY_BUGS)
+def test_some_similar_keys_are_confused_by_a_careless_store(bug, monkeypatch):
+    def search_each_set():  # Hypothesis's own search rarely changes a first choice
+        for keys in SIMILAR_KEYS:
+            monkeypatch.setattr(in_process, "ANY_KEYS", st.just(keys))
+            search(stores.Plain, examples=15)
+
+    stores.BUGS.add(bug)
+    with pytest.raises(Violation):
+        search_each_set()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("code", "declarations", "behavior"),
+    [
+        (stores.Plain, "simple-keys=true", "folds-case"),
+        (stores.Recent, "capacity=4", "read-is-no-use"),
+        (stores.Recent, "capacity=4&evicts=fifo", "read-is-no-use"),
+        (stores.Journal, "", "forgets-deletions"),
+        (stores.Journal, "persistent=true&buffered=true", "buffers"),
+        (stores.Cache, "methods.pop=", "pop-keeps"),
+        (stores.Cache, "lacks=complete-sweep", "sweep-stops"),
+    ],
+)
+def test_only_what_the_store_promises_is_demanded(code, declarations, behavior, monkeypatch):
+    monkeypatch.setattr(in_process, "ANY_KEYS", st.just(SIMILAR_KEYS[0]))
+    stores.BUGS.add(behavior)
+    search(code, declarations)
+
+
+def test_an_exact_length_leaves_out_expired_keys():
+    found = played("kv", stores.Cache, "exact-length=true", [("outlive", "a", "x", 2), ("length",)])
+
+    assert (found.session[-1], found.expected) == (("len(store)", "1"), "0")
+
+
+def test_the_methods_that_are_never_called_are_named():
+    machine_of("kv", stores.Cache)
+
+    assert ": statistics(), which the run never called" in remarks.describe()
+
+
+@pytest.mark.parametrize(
+    ("code", "declarations", "message"),
+    [
+        (stores.Renamed, "", "no suitable method get or delete.*`methods`"),
+        (stores.Cache, "methods.pop=take", "methods.pop names 'take', but Cache has no such"),
+        (stores.Cache, "methods.pop=clear", r"can be called like pop\(key\)"),
+        (stores.Cache, "methods.shift=pop", "unknown operation 'shift'"),
+        (stores.Cache, "persistent=true", "no parameter such as `folder` or `path`"),
+        (stores.ReadByRealClock, "", "a clock that cannot be replaced"),
+    ],
+)
+def test_a_store_that_does_not_fit_is_refused_with_the_cause(code, declarations, message):
+    with pytest.raises(FarmError, match=message):
+        machine_of("kv", code, declarations)
+
+
+class OnServer(stores.Cache):
+    """A store whose keys expire only while the process really sleeps."""
+
+    has_slept = False
+
+    def _has(self, key, _bug=None):
+        return key in self.rows and not OnServer.has_slept
+
+
+def test_a_store_with_a_real_clock_is_refused_instead_of_blamed(monkeypatch):
+    monkeypatch.setattr(time, "sleep", lambda _: monkeypatch.setattr(OnServer, "has_slept", True))
+    with pytest.raises(FarmError, match="a clock that cannot be replaced"):
+        machine_of("kv", OnServer)
+
+
+def test_a_method_with_a_real_clock_is_left_out():
+    _, subject = machine_of("kv", stores.WithTwoClocks)
+
+    assert {"contains", "add"} & subject.operations == {"add"}
+    assert "__contains__ (the clock cannot be replaced there)" in remarks.describe()
+
+
+@pytest.mark.integration
+def test_every_store_is_closed_even_after_a_failure(monkeypatch):
+    monkeypatch.setattr(stores.Journal, "opened", 0)
+    stores.BUGS.add("buffers")
+    searched("kv", stores.Journal, "persistent=true")
+
+    assert stores.Journal.opened == 0
+
+
+def test_a_lazy_global_is_not_touched(monkeypatch):
+    monkeypatch.setitem(vars(stores), "settings", stores.LazySettings())
+    stores.BUGS.add("touch-revives")
+    found = played("kv", stores.Cache, "", [("outlive", "a", "x", 2), ("expire", "a", 60)])
+
+    assert found.session
+    assert stores.LazySettings.accesses == 0
+
+
+@pytest.mark.integration
+def test_repeated_writes_are_a_small_share_of_the_calls(monkeypatch):
+    counts = collections.Counter()
+    repeat = StoreSteps.repeat
+
+    def counted_repeat(self, *arguments):
+        before = counts["all"]
+        repeat(self, *arguments)
+        counts["repeat"] += counts["all"] - before
+
+    monkeypatch.setattr(StoreSteps, "repeat", counted_repeat)
+    monkeypatch.setattr(StoreLog, "add", lambda *_: counts.update(["all"]))
+    search(stores.Cache, examples=300)
+
+    assert counts["repeat"] < counts["all"] / 3
