@@ -1,6 +1,7 @@
 """The machine tests all usual operations of the user's store, and opens and closes it."""
 
 import collections
+import math
 import time
 
 import pytest
@@ -103,6 +104,19 @@ def test_an_exact_length_leaves_out_expired_keys():
     found = played("kv", stores.Cache, "exact-length=true", [("outlive", "a", "x", 2), ("length",)])
 
     assert (found.session[-1], found.expected) == (("len(store)", "1"), "0")
+
+
+class CountingAtDeadline(stores.Cache):
+    def incr(self, key, by):
+        value, deadline = self.rows.get(key, (0, 0))
+        self.rows[key] = (value + by, deadline) if time.time() <= deadline else (by, math.inf)
+        return self.rows[key][0]
+
+
+def test_a_text_at_its_deadline_is_no_failing_counter():
+    steps = [("set", "a", "x", 1), ("wait", 1), ("incr", "a", 1)]
+    with pytest.raises(AssertionError, match="the code passes"):
+        played("kv", CountingAtDeadline, "", steps)
 
 
 def test_the_methods_that_are_never_called_are_named():

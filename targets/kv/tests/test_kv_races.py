@@ -156,6 +156,15 @@ def test_a_deadlock_leaves_no_thread_and_no_held_lock():
 
 @needs_switches
 @pytest.mark.integration
+def test_a_race_with_two_switches_is_reported_with_one():
+    plans = (Plan((SET,), (DELETE,), (INCR,), gaps=(0, gap)) for gap in range(12))
+    found = filter(None, (races.violation_of("kv", racing.LostUpdate, plan) for plan in plans))
+
+    assert {violation.oracle for violation in found} == {WITHIN_INCR}
+
+
+@needs_switches
+@pytest.mark.integration
 def test_instrumented_code_has_the_switch_points_of_a_replay():
     def count(rows):
         with contextlib.suppress(KeyError):

@@ -67,7 +67,7 @@ def _calls(key: str) -> list[Operation]:
 def strategy() -> st.SearchStrategy[Plan]:
     """Return the strategy for plans, which mostly use one key. It is the same for all stores."""
     one, other = KEYS
-    others = [*_states(other), (Operation(_FILL),)]
+    others = [*_states(other), (Operation(_FILL),), (), ()]
     before = st.tuples(st.sampled_from(_states(one)), st.sampled_from(others)).map(
         lambda states: (*states[0], *states[1])
     )

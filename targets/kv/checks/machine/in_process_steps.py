@@ -246,8 +246,11 @@ class StoreSteps:
 
     def incr(self, key: str, by: int) -> None:
         """Add to a counter. A store may reject that for a missing key, and must for a text."""
-        if any(state and not _is_clear_cut(state.value) for state in self.model.states(key)):
+        states = self.model.states(key)
+        if any(state and not _is_clear_cut(state.value) for state in states):
             return
+        if None in states and any(state and not is_number(state.value) for state in states):
+            return  # near its deadline, `incr` may fail on a text that `get` no longer finds
         new_deadline_s = self.model.deadline(None)
 
         def effect(state: State) -> list[tuple[object, State]]:

@@ -89,9 +89,21 @@ def race_in(contest: Contest, plan: Plan) -> Race | None:
         remarks.untested(UNSTEADY)
         return None
     if len(race.played.course.switches) > 1:
-        single = dataclasses.replace(plan, gaps=plan.gaps[:1])
-        return next(_races(contest, single, is_thorough=True), race)
+        return next(_with_one_switch(contest, plan), race)
     return race
+
+
+def _with_one_switch(contest: Contest, plan: Plan) -> Iterator[Race]:
+    """Yield the races of the same calls in which one caller is interrupted, and only once."""
+    single = dataclasses.replace(plan, gaps=plan.gaps[:1])
+    swapped = dataclasses.replace(single, first=plan.second, second=plan.first)
+    for is_thorough in (False, True):
+        for candidate in (single, swapped):
+            yield from _races(contest, candidate, is_thorough=is_thorough)
+    # A caller's other call may hide the race, or have to come first.
+    for candidate in (single, swapped):
+        for shorter in candidate.shorter("second"):
+            yield from _races(contest, shorter, is_thorough=True)
 
 
 def reduced(race: Race) -> Race:

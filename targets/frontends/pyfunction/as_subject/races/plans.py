@@ -17,6 +17,7 @@ Operations = tuple[Operation, ...]
 WAIT: Final = "wait"
 REOPEN: Final = "reopen"
 """The names of the operations that all targets have. Neither runs concurrently."""
+_RARELY: Final = st.sampled_from((False, True, False, False))
 _FIRST_GAPS: Final = st.integers(0, 255)
 _LATER_GAPS: Final = st.lists(st.integers(0, 20), max_size=2)
 
@@ -48,17 +49,21 @@ class Plan:
     def simpler(self) -> Iterator[Plan]:
         """Yield the plans that have one call less, or one concurrent call less."""
         for field in ("first", "second"):
-            if len(calls := getattr(self, field)) > 1:
-                yield self._with(field, calls[:-1])
-                yield self._with(field, calls[1:])
-                yield self._with(field, calls[1:])._with("before", (*self.before, calls[0]))
-                yield self._with(field, calls[:-1])._with("after", (calls[-1], *self.after))
+            yield from self.shorter(field)
         for field in ("after", "before"):
             calls = getattr(self, field)
             if len(calls) > 1:
                 yield self._with(field, ())
             for index in reversed(range(len(calls))):
                 yield self._with(field, tuple(replaced(calls, index)))
+
+    def shorter(self, field: str) -> Iterator[Plan]:
+        """Yield the plans in which the caller `first` or `second` makes one call less."""
+        if len(calls := getattr(self, field)) > 1:
+            yield self._with(field, calls[:-1])
+            yield self._with(field, calls[1:])
+            yield self._with(field, calls[1:])._with("before", (*self.before, calls[0]))
+            yield self._with(field, calls[:-1])._with("after", (calls[-1], *self.after))
 
     def _with(self, field: str, calls: Operations) -> Plan:
         return dataclasses.replace(self, **{field: calls})  # type: ignore[arg-type]  # it is not `gaps`
@@ -68,15 +73,17 @@ def plans(
     before: st.SearchStrategy[Operations], call: st.SearchStrategy[Operation]
 ) -> st.SearchStrategy[Plan]:
     """Return the strategy for plans that begin with `before`, and whose callers each make calls."""
-    calls = st.lists(call, min_size=1, max_size=2)
 
     @st.composite
     def drawn(draw: st.DrawFn) -> Plan:
-        earlier = draw(before)
-        first = tuple(draw(calls))
-        # Most races are between two calls that read and then write the same thing.
-        second = first[-1:] if draw(st.integers(0, 2)) == 0 else tuple(draw(calls))
-        return Plan(earlier, first, second, gaps=(draw(_FIRST_GAPS), *draw(_LATER_GAPS)))
+        earlier, gap, one = draw(before), draw(_FIRST_GAPS), draw(call)
+        # Many races are between two calls that read and then write the same thing.
+        other = one if draw(_RARELY) else draw(call)
+        if not draw(_RARELY):  # most races need two calls and one switch, which cost the least
+            return Plan(earlier, (one,), (other,), gaps=(gap,))
+        more = st.lists(call, max_size=1)
+        first, second = (*draw(more), one), (other, *draw(more))
+        return Plan(earlier, first, second, gaps=(gap, *draw(_LATER_GAPS)))
 
     return drawn()
 
