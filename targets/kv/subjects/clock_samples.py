@@ -4,21 +4,24 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import time
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, Timeline
+from fuzzfarm.targets.kv.interface import REJECTED
 from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
 _REAL_WAIT_S: Final = 1.2
 _LONG_S: Final = 3600
+_DAY_S: Final = 86_400
 _KEY: Final = "sample"
 _ARGUMENTS: Final[dict[str, tuple[Any, ...]]] = {
     **dict.fromkeys(("get", "ttl", "contains", "pop"), (_KEY,)),
     **dict.fromkeys(("length", "keys", "values", "items", "sweep"), ()),
-    "expire": (_KEY, _LONG_S),
+    "expire": (_KEY, 1),
     "incr": (_KEY, 1),
     "add": (_KEY, "new", None),
     "get_many": ([_KEY],),
@@ -51,7 +54,8 @@ def without_real_clock(shape: Shape, *, has_threads: bool) -> Shape:
     """
     with Timeline(is_asynchronous=True, has_threads=has_threads) as timeline:
         usual = _results(shape, timeline)
-    today_s = float(int(time.time()))
+    # Whole days keep the phase of a store that rounds its deadlines.
+    today_s = BEGIN_S + _DAY_S * math.ceil((time.time() - BEGIN_S) / _DAY_S)
     with Timeline(begin_s=today_s, is_asynchronous=True, has_threads=has_threads) as timeline:
         today = _results(shape, timeline)
     real = [operation for operation in today if usual.get(operation) != today[operation]]
@@ -72,9 +76,12 @@ def _results(shape: Shape, timeline: Timeline) -> dict[str, tuple[bool, object]]
             calls = shape.calls(timeline)  # an error is a crash, which the machine will find
             cleanup.callback(calls.instance.close)
             cleanup.callback(calls.delete, _KEY)
+            if operation == "incr":  # its own sample may have failed because of the clock
+                calls = calls.changed(counter_type=shape.counter_type or int)
             calls.set_briefly(_KEY, "5", _LONG_S)
             result = getattr(calls, operation)(*_ARGUMENTS[operation])
-            results[operation] = result not in (None, False, [], [None]), calls.get(_KEY)
+            timeline.wait(3)
+            results[operation] = result not in (None, False, REJECTED, [], [None]), calls.get(_KEY)
     return results
 
 

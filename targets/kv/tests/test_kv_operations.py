@@ -159,8 +159,8 @@ def test_a_store_with_a_real_clock_is_refused_instead_of_blamed(monkeypatch):
 def test_a_method_with_a_real_clock_is_left_out():
     _, subject = machine_of("kv", stores.WithTwoClocks)
 
-    assert {"contains", "add"} & subject.operations == {"add"}
-    assert "__contains__ (the clock cannot be replaced there)" in remarks.describe()
+    assert {"contains", "expire", "add"} & subject.operations == {"add"}
+    assert "__contains__, touch (the clock cannot be replaced there)" in remarks.describe()
 
 
 @pytest.mark.integration

@@ -242,6 +242,10 @@ class WithTwoClocks(Cache):
     def __contains__(self, key):
         return key in self.rows and time_of_sqlite() < self.rows[key][1]
 
+    def touch(self, key, ttl):
+        if key in self:
+            super().touch(key, ttl)
+
 
 class ReadByRealClock(Cache):
     def _has(self, key, _bug=None):

@@ -109,6 +109,9 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
         else:
             yield Operation(adding, arguments or (DUE_JOB,))
 
+    if _CLOSE in plan.first:  # a scheduler has one owner, so only one caller closes it
+        second = tuple(_TICK if call == _CLOSE else call for call in plan.second)
+        plan = dataclasses.replace(plan, second=second)
     plan = plan.mapped(supported)
     counting = [_TICK] if "run_due" in parts.names else []
     counting += [Operation(RUNS)] if shape.has_callbacks else []

@@ -150,6 +150,11 @@ class ThreadTimers:
             return bool(self._threads) or threading.active_count() == 1
         return current in self._threads
 
+    @property
+    def sleeps_virtually(self) -> bool:
+        """Whether its `time.sleep` takes virtual time. No older thread can end such a wait."""
+        return self.is_virtual or threading.current_thread() is self._caller
+
     def run_until(self, end_s: float, is_done: Callable[[], bool] = lambda: False) -> None:
         """Reach the deadlines up to a time one by one, and then that time, unless `is_done()`."""
         self.settle()

@@ -71,7 +71,7 @@ class Timeline:
         self._cleanup.callback(delattr, loop, "call_at")
 
     def _sleep(self, seconds: float) -> bool:
-        if self._threads is None or not self._threads.is_virtual:
+        if self._threads is None or not self._threads.sleeps_virtually:
             return False
         self._threads.sleep(seconds)
         return True
