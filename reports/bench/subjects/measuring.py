@@ -114,11 +114,10 @@ class Bench:
             options = ("--save", "--seed", "1", "--executions", str(executions))
             selection = package.target if package.features else f"{package.target}@{package.code}"
             arguments = ["run", selection, *options, *_ONE_WORKER]
+            before = settings.read_bytes()
             with temporary_folder("fuzzfarm-state-") as home:
-                exit_code, _ = self._run(project, arguments, home, log)
-            # Declared features are in the settings even if the run could not use them.
-            is_unfinished = bool(package.features) and exit_code not in (0, FAILED)
-            if is_unfinished or "[tool.fuzzfarm" not in settings.read_text("utf-8"):
+                self._run(project, arguments, home, log)
+            if settings.read_bytes() == before:
                 raise FarmError(f"{package.pin}: fuzz run --save has saved nothing: see {log}")
             saved.write_bytes(settings.read_bytes())
         settings.write_bytes(saved.read_bytes())
@@ -177,7 +176,7 @@ class Bench:
             command = metering.Command(
                 [*start, *arguments, *options],
                 project.folder,
-                switch.without_farm(dict(os.environ)),
+                switch.without_farm(os.environ) if self.programs else dict(os.environ),
                 stop=((signal.SIGINT, 10.0),),
                 reads_stdout=True,
             )
