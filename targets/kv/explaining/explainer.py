@@ -11,8 +11,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog, is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreLog, is_filling
 from fuzzfarm.targets.kv.explaining import races
 from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import fails_alike, reduced

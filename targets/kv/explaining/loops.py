@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.interface import Pairs
 
 NUMBERED: Final = "k%d"

@@ -17,7 +17,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     replaced,
 )
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps, is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
 from fuzzfarm.targets.kv.explaining.loops import Loop, folded, keys_of, renamed, unfolded
 from fuzzfarm.targets.kv.interface import Implementation
 from fuzzfarm.targets.toolkit import same_failure

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.explaining import assertions
 from fuzzfarm.targets.kv.explaining.assertions import Demand
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, is_unusual, unfolded

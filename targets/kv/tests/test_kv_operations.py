@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.kv.checks.machine import in_process
 from fuzzfarm.targets.kv.checks.machine.in_process_data import SIMILAR_KEYS
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreLog, StoreSteps
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
 from fuzzfarm.targets.kv.tests import usual_stores as stores
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import findings, machines

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from fuzzfarm.targets.kv.checks.machine.in_process_steps import COUNTS, KEEPS, LOSES, WRONG
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import COUNTS, KEEPS, LOSES, WRONG
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.subjects import python_client, reference_store
 from fuzzfarm.targets.support.errors import FarmError

@@ -1,4 +1,4 @@
-"""Calls a store in this process, and compares each result with the model.
+"""The steps for a store in this process, each with its effect on the model.
 
 Only a step that reads makes a read, because that may remove an expired key and hide a bug.
 """
@@ -7,49 +7,33 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import re
 import sys
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final, NoReturn
+from collections.abc import Iterable, Sequence
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine import in_process_listings
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import JudgedStore, reading
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     PLAIN_SIZE,
-    Effect,
     ExpiringValue,
-    Model,
     State,
-    size_of,
 )
 from fuzzfarm.targets.kv.interface import (
     OF_WHOLE_STORE,
     REJECTED,
-    RESULT_TRAITS,
     UNKNOWN,
-    Implementation,
     Pairs,
     Trait,
 )
 from fuzzfarm.targets.kv.subjects.shape import brief, is_number
-from fuzzfarm.targets.toolkit import costs, stories
+from fuzzfarm.targets.toolkit import costs
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
+from fuzzfarm.targets.toolkit.rules import depends_on
 
-LOSES: Final = "the store loses a key too early"
-KEEPS: Final = "the store keeps a key that should be gone"
-COUNTS: Final = "the store reports that it has deleted a key that was gone"
-WRONG: Final = "the store returns a wrong value"
-_SUMMARIES: Final = {
-    "ttl": "the store reports a wrong time to live",
-    "add": "add takes a live key for a missing one",
-}
 _LEAST_OVERFLOW: Final = 2**31
 _MOST_SHOWN: Final = 200
-is_filling: Final = re.compile(r"k\d+").fullmatch
-"""Returns a match for the keys that `fill` writes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
@@ -71,30 +55,8 @@ class About:
         return f"{self.seconds:g}"
 
 
-class StoreLog(Log):
-    """The operations of a test case, with the way in which it has called the store."""
-
-    def __init__(self, subject: Implementation) -> None:
-        super().__init__()
-        self.subject = subject
-
-
-class StoreSteps:
+class StoreSteps(JudgedStore):
     """One test case of a store. A step has the name and the arguments of its entry in the log."""
-
-    def __init__(self, subject: Implementation) -> None:
-        """Make and open a store."""
-        self.subject = subject
-        self.log = StoreLog(subject)
-        self.used_keys: Sequence[str] = KEYS
-        self.cleans_up = not subject.is_private
-        self._is_quiet = False
-        self._room_for: dict[Pairs, bool] = {}
-        with contextlib.ExitStack() as cleanup:
-            timeline = self.timeline = cleanup.enter_context(subject.timeline())
-            self.store = subject.open(timeline)
-            self.model = Model(subject.features, lambda: timeline.elapsed_s, subject.longest)
-            self._cleanup = cleanup.pop_all()
 
     def remove_stale(self, keys: Iterable[str]) -> None:
         """Delete keys that the store may share with earlier instances."""
@@ -201,13 +163,6 @@ class StoreSteps:
         if may_be_missing and result is not False:
             self.model.hold(key, value, is_certain=result is True)
 
-    def get(self, key: str) -> object:
-        """Read a key."""
-        value = self._call("get", (key,), _reading)
-        if value is not None:
-            self.model.order.note_hit(key)
-        return value
-
     def contains(self, key: str) -> None:
         """Ask whether a key is there."""
         self._call("contains", (key,), lambda state: [(state is not None, state)])
@@ -295,7 +250,7 @@ class StoreSteps:
         line = f"{self.subject.spelled('get_many', keys)} gives {self._shown('get', values)}"
         if isinstance(values, list) and len(values) == len(keys):
             pairs = zip(keys, values, strict=True)
-            if not any(self.model.apply(key, value, _reading) for key, value in pairs):
+            if not any(self.model.apply(key, value, reading) for key, value in pairs):
                 self._record(line)
                 return
         self._blame("get_many", keys, line, correct, self._rule_for("get_many", *keys))
@@ -435,156 +390,6 @@ class StoreSteps:
         with rules.CAPACITY:
             if count > capacity:
                 raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
-
-    @property
-    def _now(self) -> str:
-        return f"{self.timeline.elapsed_s:g} s"
-
-    def _record(self, what: str) -> None:
-        if not self._is_quiet:
-            stories.add(self._now, what)
-
-    @contextlib.contextmanager
-    def _quietly(self) -> Iterator[None]:
-        was_quiet, self._is_quiet = self._is_quiet, True
-        try:
-            yield
-        finally:
-            self._is_quiet = was_quiet
-
-    def _make(self, name: str, *arguments: object) -> object:
-        """Call an operation whose result the story does not show."""
-        if not self._is_quiet:
-            self._record(self.subject.spelled(name, *arguments))
-        self.log.add(name, *arguments)
-        return getattr(self.store, name)(*arguments)
-
-    def _ask(self, name: str, *arguments: object) -> object:
-        """Call an operation whose line in the story has to wait for its result."""
-        self.log.add(name, *arguments)
-        try:
-            return getattr(self.store, name)(*arguments)
-        except Exception:  # the story must end with the call that failed
-            stories.add(self._now, self.subject.spelled(name, *arguments))
-            raise
-
-    def _call(self, name: str, arguments: tuple[Any, ...], effect: Effect) -> object:
-        if name != "get":
-            self.model.order.note_possible_use(arguments[0])
-        result = self._ask(name, *arguments)
-        self._judge(name, arguments, result, effect)
-        return result
-
-    def _judge(self, name: str, arguments: tuple[Any, ...], result: object, effect: Effect) -> None:
-        """Raise Violation unless the model allows the result of an operation on one key."""
-        key = arguments[0]
-        applied = self._rule_for(name, key)
-        applied.count()
-        correct = self.model.apply(key, result, effect)
-        if not correct and self._is_quiet:
-            return
-        call = self.subject.spelled(name, *arguments)
-        line = call if result is UNKNOWN else f"{call} gives {self._shown(name, result)}"
-        if not correct:
-            self._record(line)
-            return
-        if name == "contains" or (name in ("add", "pop") and result in (None, False)):
-            self._blame(name, [key], line, tuple(correct), applied)
-        stories.add(self._now, line)
-        expected = " or ".join(dict.fromkeys(self._shown(name, one) for one in correct))
-        symptom = self._symptom(name, arguments, result, effect)
-        summary = _SUMMARIES.get(name, symptom)
-        detail = f"{call} should give {expected}"
-        raise applied.broken(Violation(summary, detail, key=symptom, facts=tuple(correct)))
-
-    def _blame(
-        self, name: str, keys: Iterable[str], line: str, facts: object, applied: Rule
-    ) -> NoReturn:
-        """Raise the violation for a wrong result of a call that has changed nothing.
-
-        If `get` is wrong too, the failure is that of `get`, so that one bug is one crash.
-        """
-        stories.add(self._now, line)
-        logged = len(self.log.operations)
-        with self._quietly():
-            for key in keys:
-                self.get(key)
-        del self.log.operations[logged:]
-        raise applied.broken(Violation(f"{name} disagrees with get", line, facts=facts))
-
-    def _shown(self, name: str, result: object) -> str:
-        if isinstance(result, list):
-            return f"[{', '.join(self._shown(name, item) for item in result)}]"
-        if name in ("get", "pop") and isinstance(result, str):
-            return brief(self.subject.returned(result))
-        return "an error" if result is REJECTED else repr(result)
-
-    def _rule_for(self, name: str, *keys: str) -> Rule:
-        """Return the rule for a call, with the features and traits that decide its answer."""
-        if not watches:
-            return rules.ANSWERS
-        needs: list[str] = []
-        for key in keys:
-            needs += self.model.features_of(key, is_timing=name == "ttl")
-            if key not in KEYS and not is_filling(key):
-                needs.append("simple-keys")
-        if name in RESULT_TRAITS:
-            needs.append(RESULT_TRAITS[name])
-        return dataclasses.replace(rules.ANSWERS, needs=tuple(dict.fromkeys(needs)))
-
-    def _symptom(self, name: str, arguments: Sequence[Any], result: object, effect: Effect) -> str:
-        """Return the crash key, which is the same for all calls that can show one bug."""
-        key = arguments[0]
-        entry = next(filter(None, self.model.states(key)), None)
-        if entry is None and name == "incr":
-            old = self.model.held.get(key, "")
-            return KEEPS if is_number(old) and result == int(old) + arguments[1] else WRONG
-        if entry is None:
-            # This harmless bug is common, and must not hide those that return old data.
-            return COUNTS if name == "delete" else KEEPS
-        if name != "ttl":
-            return LOSES if result in (expected for expected, _ in effect(None)) else WRONG
-        if not isinstance(result, int | float):
-            return LOSES if self.store.get(key) is None else KEEPS
-        is_early = entry.deadline_s is None or self.timeline.elapsed_s + result < entry.deadline_s
-        return LOSES if is_early else KEEPS
-
-    def _require_full(self, key: str, value: str, ttl: int | None) -> None:
-        """Raise Violation if a new store takes twice as much as the one that rejected a write."""
-        if not self._has_room(key, value):
-            self._record("the store rejects that")
-            return
-        stories.add(self._now, f"{self.subject.spelled('set', key, value, ttl)} is rejected")
-        raise Violation(
-            "the store rejects a write although it has room",
-            f"a new store takes {brief(key)} with twice as much data",
-        )
-
-    def _has_room(self, key: str, value: str) -> bool:
-        """Return whether a new store takes a write and the held entries twice."""
-        pairs = tuple(
-            (f"other{number}".ljust(size_of(name), "x"), text)
-            for number, (name, text) in enumerate(2 * [*self.model.held.items(), (key, value)])
-        )
-        if key not in KEYS and not is_filling(key):  # the key itself may be the reason
-            if not self.subject.is_private:
-                return False
-            pairs += ((key, value),)
-        if pairs not in self._room_for:
-            self._room_for[pairs] = self._fits_new_store(pairs)
-        return self._room_for[pairs]
-
-    def _fits_new_store(self, pairs: Pairs) -> bool:
-        other = self.subject.open(self.timeline)
-        results = [other.set(key, value, None) for key, value in pairs]
-        fits = REJECTED not in results and all(other.get(key) == value for key, value in pairs)
-        for key, _ in pairs:
-            other.delete(key)
-        return fits
-
-
-def _reading(state: State) -> list[tuple[object, State]]:
-    return [(state and state.value, state)]
 
 
 def _is_clear_cut(value: str) -> bool:
