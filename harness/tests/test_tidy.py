@@ -32,6 +32,8 @@ MACHINE_WORDS = [
         r"/(?<![\w.]/)" + r"(?:home|Users)/\w+/",
     )
 ]
+# These files hold no tests, but code under test whose sleep the targets must make virtual.
+SLEEPING_SUBJECTS = {"targets/kv/tests/racing.py", "targets/scheduler/tests/timers.py"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -62,6 +64,8 @@ def at_home_anywhere(file: File) -> Iterator[str]:
 def no_sleeping(file: File) -> Iterator[str]:
     """A test waits for what it wants, with a deadline; it never sleeps."""
     if not (file.is_python and file.is_test and "sleep" in file.text):
+        return
+    if file.path in SLEEPING_SUBJECTS:
         return
     for node in ast.walk(ast.parse(file.text)):
         match node:
