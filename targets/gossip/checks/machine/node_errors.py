@@ -1,4 +1,4 @@
-"""Keeps the exceptions that the user's nodes survive, and selects the one behind a broken rule.
+"""Keeps the exceptions that the user's nodes survive, and selects the cause of a broken rule.
 
 A correct node may reject a stale message, and only the node knows which messages are stale. A
 rejection therefore fails no history by itself. It becomes the finding once a rule is broken.

@@ -36,7 +36,7 @@ class Interleaving:
     points: int = 0
     """The number of points at which the first caller could have been interrupted."""
     other_points: int = 0
-    """The same for the second of two threads."""
+    """The number of such points in the second of two threads."""
     switches: list[Pause] = dataclasses.field(default_factory=list)
     """The chosen switches that have taken place."""
     stuck: list[Pause] = dataclasses.field(default_factory=list)

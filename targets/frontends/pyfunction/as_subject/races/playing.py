@@ -48,7 +48,7 @@ class Played:
     results: dict[int, object] = dataclasses.field(default_factory=dict)
     """The result or the exception of each call, by its position in `outcomes`."""
     earlier: list[object] = dataclasses.field(default_factory=list)
-    """The same for the calls before the race."""
+    """The result or the exception of each call before the race."""
     course: Interleaving = dataclasses.field(default_factory=Interleaving)
 
 
