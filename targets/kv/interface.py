@@ -191,6 +191,8 @@ class Implementation:
     sets_expiry: bool = False
     starts_counters: bool = False
     """Whether `incr` must count from 0 for a missing key, and not reject it."""
+    has_lost_counters: bool = False
+    """Whether the store owes `starts_counters`, but its sample has not shown it."""
     takes_memory_limit: bool = False
     is_asynchronous: bool = False
     sweeps_completely: bool = False

@@ -99,6 +99,7 @@ def adapt(sampler: Sampler) -> Implementation:
         takes_path=life_cycle.takes_path(shape.make),
         features=features,
         starts_counters=shape.starts_counters,
+        has_lost_counters=shape.has_lost_counters,
         takes_memory_limit=takes_memory_limit,
         is_asynchronous=_is_asynchronous(samples.calls),
         sweeps_completely=sweeps_completely,
@@ -285,17 +286,17 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
         is_there = name in calls.shape.methods
         if is_there and sampler.owes(RESULT_TRAITS[name], is_observed=answers == [True, False]):
             reporting.add(name)
-    starts_counters = False
+    starts_counters = has_started = False
     for kind in (None, calls.shape.value_type, int) if "incr" in calls.shape.methods else ():
         with contextlib.suppress(Exception):
             if kind is not None:  # the store counts only from an existing number
                 calls.changed(counter_type=kind).set("counter", "0", None)
             if calls.incr("counter", 1) is not REJECTED:
                 counter_type = type(calls.raw("get", "counter"))
-                starts_counters = kind is None
+                has_started = kind is None
                 break
     if "incr" in calls.shape.methods:
-        starts_counters = sampler.owes(Trait.NEW_COUNTERS, is_observed=starts_counters)
+        starts_counters = sampler.owes(Trait.NEW_COUNTERS, is_observed=has_started)
     with contextlib.suppress(Exception):
         calls.delete("counter")
     counter_type = counter_type if counter_type in (int, str, bytes) else None
@@ -304,6 +305,7 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
         reporting=frozenset(reporting),
         counter_type=counter_type,
         starts_counters=starts_counters,
+        has_lost_counters=starts_counters and not has_started,
     )
 
 

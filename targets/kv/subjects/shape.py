@@ -59,6 +59,8 @@ class Shape:
     adds_silently: bool = False
     """Whether `add` returns None for a write, and reports an existing key with an error."""
     starts_counters: bool = False
+    has_lost_counters: bool = False
+    """Whether the store owes `starts_counters`, but its sample has not shown it."""
     spread: frozenset[str] = frozenset()
     """The batches that take each key as an argument of its own."""
     takes_pairs: bool = False

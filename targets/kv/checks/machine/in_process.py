@@ -199,6 +199,9 @@ class StoreMachine(_FirstRules):
         if data.draw(st.booleans()):
             for key, value in zip(KEYS, VALUES, strict=False):
                 self.set(key, value, None)
+        elif self.subject.has_lost_counters:
+            # Only an empty store must start a counter, and few test cases begin with `incr`.
+            self.incr(KEYS[0], 1)
 
     def may_repeat(self) -> bool:
         """Return whether this is one of the few test cases with `repeat`."""
