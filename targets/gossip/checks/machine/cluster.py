@@ -469,15 +469,19 @@ class Cluster:
 
     def finish(self) -> None:
         """Require that the cluster converges, and still agrees once every timeout has passed."""
-        if self._impaired_s is not None and self._features.heals and not self._is_thorough:
-            # A short history often ends before its link failures and pauses have had an effect.
-            self.run(self._impaired_s + self._features.detects_within - self._now_s())
+        if not self._is_thorough:
+            self.prolong_failures()
         self.settle()
         if self._is_thorough:
             self.run(self._features.detects_within)
         else:
             self.run(self._noticed_s - self._now_s() - self._stable_s)
         self.settle(lasting=True)
+
+    def prolong_failures(self) -> None:
+        """Let link failures and pauses have an effect, for which a short history ends too soon."""
+        if self._impaired_s is not None and self._features.heals:
+            self.run(self._impaired_s + self._features.detects_within - self._now_s())
 
     def finish_briefly(self) -> None:
         """Require a lasting agreement, without waiting for the timeouts that may still run."""

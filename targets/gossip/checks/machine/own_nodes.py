@@ -104,6 +104,8 @@ class OwnCluster(WorstOrders):
 
     def check_final_state(self) -> None:
         """Require convergence. Damage comes last, because a node may believe what it has read."""
+        if self.is_trial:  # its rules may let no time pass
+            self.cluster.prolong_failures()
         if self.is_brief:
             self.cluster.finish_briefly()
         else:
