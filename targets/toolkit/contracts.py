@@ -98,6 +98,11 @@ class Contract:
         return cls.from_record(settings.get(SETTING, {}))
 
 
+def method_names(settings: Mapping[str, Any]) -> dict[str, str]:
+    """Return the methods that the settings of a subject name, by their operations."""
+    return dict(settings.get(METHOD_NAMES, {}))
+
+
 class BrokenSampleError(Exception):
     """The code fails on a sample, so that no check can run. `failure` is the crash to report."""
 

@@ -10,7 +10,7 @@ from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
 from fuzzfarm.targets.discovery import saved_subjects
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.toolkit import features
-from fuzzfarm.targets.toolkit.contracts import METHOD_NAMES
+from fuzzfarm.targets.toolkit.contracts import method_names
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 
@@ -28,7 +28,7 @@ def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChec
     assert selected.subject.described is not None, "the user's code is always described"
     values = {
         "shape": answer.final_shape,
-        "methods": selected.subject.described.settings.get(METHOD_NAMES),
+        "methods": method_names(selected.subject.described.settings) or None,
         **{key: words for key, words in lists.items() if words},
         **features.extended(contract.features, held),
     }

@@ -32,6 +32,16 @@ class Exit(Protocol):
         """Release the descriptor."""
 
 
+class ThreadWatch(Protocol):
+    """A thread whose state other threads can read with one system call."""
+
+    def is_asleep(self) -> bool:
+        """Return whether the thread sleeps. That is false once it has ended, and after `close`."""
+
+    def close(self) -> None:
+        """Release the descriptor."""
+
+
 class Platform(Protocol):
     """The services of the operating system that POSIX does not define."""
 
@@ -65,6 +75,9 @@ class Platform(Protocol):
 
     def states(self, pids: Iterable[int], without: int = 0) -> set[str]:
         """Return the states of the processes' threads, except that of the thread `without`."""
+
+    def watch_this_thread(self) -> ThreadWatch | None:
+        """Return a watch of the calling thread, or None if the system does not show its state."""
 
     def used_on(self, pid: int, core: int) -> dict[int, float]:
         """Return the CPU seconds of each thread of a process that may have run on this core."""

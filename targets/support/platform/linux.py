@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
     from typing import Any
 
-    from fuzzfarm.targets.support.platform.procfs import Stat
+    from fuzzfarm.targets.support.platform.procfs import Stat, ThreadWatch
 
 UNNAMED_FILE = getattr(os, "O_TMPFILE", 0)
 MEMORY_LIMIT_FILE = "/sys/fs/cgroup/memory.max"
@@ -75,6 +75,15 @@ def states(pids: Iterable[int], without: int = 0) -> set[str]:
     from fuzzfarm.targets.support.platform import procfs
 
     return procfs.states(pids, str(without))
+
+
+def watch_this_thread() -> ThreadWatch | None:
+    from fuzzfarm.targets.support.platform import procfs
+
+    try:
+        return procfs.ThreadWatch()
+    except (FileNotFoundError, PermissionError):
+        return None
 
 
 def used_on(pid: int, core: int) -> dict[int, float]:

@@ -127,6 +127,10 @@ def states(pids: Iterable[int], without: int = 0) -> set[str]:
     return {found.state for pid in pids if (found := status(pid))}
 
 
+def watch_this_thread() -> None:
+    return None
+
+
 def used_on(pid: int, core: int) -> dict[int, float]:
     del core
     return {pid: found.cpu_s} if (found := status(pid)) else {}

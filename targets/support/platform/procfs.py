@@ -36,6 +36,26 @@ class Stat:
         """The core on which it last ran."""
 
 
+class ThreadWatch:
+    """The open file `stat` of the thread that creates this object."""
+
+    def __init__(self) -> None:
+        self._descriptor = os.open("/proc/thread-self/stat", os.O_RDONLY)
+
+    def is_asleep(self) -> bool:
+        """Return whether the thread sleeps."""
+        try:
+            status = os.pread(self._descriptor, 128, 0)
+        except OSError:  # the thread has ended, or the file is closed
+            return False
+        return status.rpartition(b") ")[2].startswith(b"S")
+
+    def close(self) -> None:
+        """Close the file."""
+        descriptor, self._descriptor = self._descriptor, -1
+        os.close(descriptor)
+
+
 def stat(pid: int, thread: int | None = None) -> Stat | None:
     """Return the state of a process or of one of its threads, or None if it is gone."""
     fields = guardian.status(_folder(pid, thread))

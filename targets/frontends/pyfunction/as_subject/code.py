@@ -17,7 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.call_labels import labelled, of_callable
 from fuzzfarm.targets.toolkit import awaiting, calls, caveats, features
 from fuzzfarm.targets.toolkit.calls import Call, Ending
-from fuzzfarm.targets.toolkit.contracts import METHOD_NAMES, Contract
+from fuzzfarm.targets.toolkit.contracts import Contract, method_names
 from fuzzfarm.targets.toolkit.remarks import Rejection
 from fuzzfarm.targets.toolkit.results import RejectionError
 
@@ -45,7 +45,7 @@ class Code:
         self.name = Name(settings.module, settings.qualname)
         self.modules = tuple(settings.own)
         self.contract = Contract.of(record)
-        self.methods: Mapping[str, str] = record.get(METHOD_NAMES, {})
+        self.methods = method_names(record)
         """The method that the settings name for an operation. An empty name leaves it out."""
         # An exported test has a copy of this code, which `Callee` would make much longer.
         holder, _, self._attribute = str(self.name).rpartition(".")

@@ -24,6 +24,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import
     Pause,
     Spot,
 )
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.platform.interface import ThreadWatch
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 from fuzzfarm.targets.toolkit.world import other_threads
 from fuzzfarm.targets.toolkit.world.threads import at_once
@@ -38,7 +40,6 @@ _SLEEP_POINTS: Final = 200
 """The points that a call of `time.sleep` counts as."""
 _POLL_S: Final = 0.0002
 _WATCH_S: Final = 0.05
-_OWN_STATUS: Final = "/proc/thread-self/stat"
 _STORES: Final = frozenset(
     dis.opmap[name] for name in ("STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
 )
@@ -51,7 +52,11 @@ class _Abandoned(BaseException):
 
 def can_choose_switches() -> bool:
     """Return whether this system shows which threads sleep."""
-    return os.access(_OWN_STATUS, os.R_OK)
+    watch = host.watch_this_thread()
+    if watch is None:
+        return False
+    watch.close()
+    return True
 
 
 def run_freely(calls: tuple[Calls, Calls]) -> None:
@@ -114,7 +119,7 @@ class _Caller:
         self.call = 0
         self.points = 0
         self.gate = _Signal()
-        self.status_file: int | None = None
+        self.watch: ThreadWatch | None = None
         self.identifier = 0
         self.has_begun = number == 0
         self.is_blocked = self.is_done = self.is_in_sleep = False
@@ -127,13 +132,7 @@ class _Caller:
         """
         points = self.points
         for _ in range(2):
-            if self.status_file is None or self.is_in_sleep:
-                return False
-            try:
-                status = os.pread(self.status_file, 128, 0)
-            except OSError:  # the thread has ended
-                return False
-            if not status.rpartition(b") ")[2].startswith(b"S"):
+            if self.watch is None or self.is_in_sleep or not self.watch.is_asleep():
                 return False
         return points == self.points
 
@@ -180,9 +179,8 @@ class Threads:
         finally:
             self._is_over = True
             for caller in self._callers:
-                status_file, caller.status_file = caller.status_file, None
-                if status_file is not None:
-                    os.close(status_file)
+                if caller.watch is not None:
+                    caller.watch.close()
         self._course.points, self._course.other_points = (each.points for each in self._callers)
         return self._course
 
@@ -221,7 +219,7 @@ class Threads:
 
     def _work(self, caller: _Caller) -> None:
         caller.identifier = threading.get_ident()
-        caller.status_file = os.open(_OWN_STATUS, os.O_RDONLY)
+        caller.watch = host.watch_this_thread()
         try:
             with contextlib.suppress(_Abandoned):
                 for position, call in enumerate(caller.calls):
