@@ -59,6 +59,15 @@ class UnlockedExpiry(Locked):
         return self._read(key)
 
 
+class LockedTwice(Locked):
+    """A store that releases its lock between the read and the write of an update."""
+
+    def incr(self, key, by):
+        total = int(self.get(key) or 0) + by
+        self.set(key, b"%d" % total)
+        return total
+
+
 class Deadlocking(Locked):
     def __init__(self):
         super().__init__()

@@ -24,6 +24,7 @@ DEADLOCK = Plan((), (INCR,), (DELETE,), gaps=(0,))
 WITHIN_INCR = "concurrent: no serial order, within incr"
 RACES = {
     "lost update": (racing.LostUpdate, "Locked", COUNTING, WITHIN_INCR),
+    "two locked calls": (racing.LockedTwice, "Locked", COUNTING, WITHIN_INCR),
     "one line": (racing.OneLine, "Locked", COUNTING, WITHIN_INCR),
     "expiry": (
         racing.UnlockedExpiry,
@@ -113,6 +114,22 @@ def test_a_race_is_shown_as_two_calls_and_the_line_of_the_switch():
     assert "store.set" not in transcript(found)
     assert found.expected == "1 and 2, or 2 and 1 from incr('a', 1) and incr('a', 1)"
     assert (found.line.part, found.needs) == (Part.SWITCH, ("a switch within incr",))
+
+
+@needs_switches
+def test_the_switch_is_between_two_locked_calls_and_not_within_one():
+    found = races.demonstrated("kv", racing.LockedTwice, COUNTING)
+
+    assert found.line.code == 'self.set(key, b"%d" % total)'
+
+
+@needs_switches
+@pytest.mark.integration
+def test_a_call_that_only_holds_the_lock_does_not_name_the_race():
+    plans = (Plan((), (GET, INCR), (INCR,), gaps=(gap,)) for gap in range(4))
+    found = filter(None, (races.violation_of("kv", racing.LockedTwice, plan) for plan in plans))
+
+    assert {violation.oracle for violation in found} == {WITHIN_INCR}
 
 
 @needs_switches

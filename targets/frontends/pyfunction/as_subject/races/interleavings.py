@@ -27,6 +27,8 @@ class Pause(NamedTuple):
     line: SourceLine | None
     spot: Spot | None = None
     """The exact place, if the thread is there for the first time."""
+    depth: int = 0
+    """The number of a thread's frames that belong to the code under test."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -39,5 +41,7 @@ class Interleaving:
     """The number of such points in the second of two threads."""
     switches: list[Pause] = dataclasses.field(default_factory=list)
     """The chosen switches that have taken place."""
+    has_blocked: bool = False
+    """Whether a thread has lost its turn because it had to wait, usually for a lock."""
     stuck: list[Pause] = dataclasses.field(default_factory=list)
     """The callers that wait forever."""

@@ -63,6 +63,15 @@ class Race:
         return next(calls, None)
 
     @property
+    def is_simple(self) -> bool:
+        """Whether one caller is interrupted once, and the other then runs to its end.
+
+        If that one has to wait for a lock instead, the outcome depends on who takes the lock next.
+        A pasted script cannot decide that, and the line of the switch is not where the gap is.
+        """
+        return len(self.played.course.switches) <= 1 and not self.played.course.has_blocked
+
+    @property
     def key(self) -> str:
         """The crash key, which names no line, and no call that has only revealed the race."""
         if stuck := self.played.course.stuck:
@@ -88,8 +97,12 @@ def race_in(contest: Contest, plan: Plan) -> Race | None:
         SERIALIZABLE.excuse("unsteady")
         remarks.untested(UNSTEADY)
         return None
-    if len(race.played.course.switches) > 1:
-        return next(_with_one_switch(contest, plan), race)
+    if race.is_simple:
+        return race
+    for other in _with_one_switch(contest, plan):
+        if other.is_simple or other.played.course.stuck:
+            return other
+        race = min(race, other, key=_complexity)
     return race
 
 
@@ -127,10 +140,14 @@ def reduced(race: Race) -> Race:
     return min([race, *same_races(single)], key=_complexity)
 
 
-def _complexity(race: Race) -> tuple[int, bool, bool]:
-    switches = race.played.course.switches
-    spot = switches[0].spot if switches else None
-    return len(switches), spot is None, spot is not None and spot.offset is not None
+def _complexity(race: Race) -> tuple[int, ...]:
+    """Return the sort key of a race. The outermost frame shows best which steps belong together."""
+    course = race.played.course
+    if not course.switches:
+        return (0,)
+    spot, depth = course.switches[0].spot, course.switches[0].depth
+    is_within_line = spot is not None and spot.offset is not None
+    return len(course.switches), course.has_blocked, spot is None, is_within_line, depth
 
 
 def _narrowed(race: Race) -> Race:

@@ -293,8 +293,8 @@ class Threads:
             return
         if is_chosen:
             line = SourceLine.of(frame, frame.f_lineno, Part.SWITCH)
-            pause = Pause(caller.number, caller.call, line, spot if is_first_visit else None)
-            self._course.switches.append(pause)
+            exact, depth = spot if is_first_visit else None, len(self._frames_of(caller))
+            self._course.switches.append(Pause(caller.number, caller.call, line, exact, depth))
         self._give_turn(other)
         self._wait_for_turn(caller)
 
@@ -311,7 +311,7 @@ class Threads:
             # The second thread begins only at a chosen switch, or after the first one.
             may_take_turn = caller.has_begun and not is_woken
             if may_take_turn and self._is_stuck(other) and self._turn != caller.number:
-                other.is_blocked = True
+                other.is_blocked = self._course.has_blocked = True
                 self._turn = caller.number
             caller.is_blocked = False
         if self._is_over:
