@@ -190,6 +190,13 @@ def test_a_resumed_timer_may_repeat_a_run_only_at_its_exact_time():
         play(RunsOnResume, "", [CRON, ("wait", ("now", 91)), *toggles])
 
 
+def test_a_run_that_may_be_dropped_is_not_called_an_extra_one_if_it_is_late(monkeypatch):
+    monkeypatch.setenv("CRON_BUG", "no-wakeup")
+    steps = [("add_once", "a", 120, "UTC"), ("add_once", "b", 0, "UTC"), LATER]
+
+    assert play(timers.Background, "", steps).judge._totals == {"a": 1, "b": 1}
+
+
 class Impatient(samples.Once):
     def runs(self, due, now):
         return (now - due).total_seconds() <= 1

@@ -286,6 +286,10 @@ class OneOffJob(_SlotJob):
         """Whether the due time is still to come."""
         return self.until_s < self._due_s
 
+    def has_lapsed(self, due_s: float, now_s: float) -> bool:
+        """Return whether it is too late for a timer. A run that may be dropped may also be late."""
+        return self.missed_due() is not None and super().has_lapsed(due_s, now_s)
+
     def slots_after(self, after_s: float) -> Iterator[Slot]:
         """Yield the due time if it is after a time."""
         if self._due_s > after_s:
