@@ -34,6 +34,7 @@ refute it, whereas the histories of a machine are random.
 """
 ENOUGH_PLANS: Final = 30
 """The same for concurrent plans, each of which has only a few calls."""
+_UNREPORTED: Final = "its cases have a failure that the run has not found; run it for longer"
 
 
 class Effort(NamedTuple):
@@ -135,7 +136,8 @@ class FeatureTrials:
             if cases < fewest or (cases < factor * most and has_time):
                 return True
             if crashes > MOST_CRASHING * cases:
-                self._settle(line, Holding.UNDECIDED, judged, features.BLOCKED)
+                reason = features.BLOCKED if self.open_crashes else _UNREPORTED
+                self._settle(line, Holding.UNDECIDED, judged, reason)
             elif judged >= enough:
                 self._settle(line, Holding.HOLDS, judged)
             else:

@@ -113,6 +113,15 @@ def _settings() -> Any:
     )
 
 
+def _as_plain_method(rule: Callable[..., object]) -> Callable[..., object]:
+    """Return a rule that Hypothesis never chooses, but that other rules can still call."""
+
+    def method(*arguments: object, **keywords: object) -> object:
+        return rule(*arguments, **keywords)
+
+    return method
+
+
 def run_machine(
     check: Machine, subject: object, steps: Sequence[str], limit: TimeLimit, receive: Receive
 ) -> None:
@@ -124,9 +133,13 @@ def run_machine(
 
     kind = load(check.machine)(subject)
     if steps:
-        others = set(rule_names(kind)).difference(steps)
+        others = {
+            name: _as_plain_method(getattr(kind, name))
+            for name in rule_names(kind)
+            if name not in steps
+        }
         # A trial has only a few cases, so a machine may make each of them more demanding.
-        kind = type(kind.__name__, (kind,), {**dict.fromkeys(others), "is_trial": True})
+        kind = type(kind.__name__, (kind,), {**others, "is_trial": True})
 
     def make() -> Any:
         use = case.enter_context(rules.watching())
