@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import asyncio
 import contextlib
 import functools
+import linecache
 import sys
 from collections.abc import Iterator, Sequence
 from types import FrameType
@@ -52,4 +54,28 @@ def _is_expected(error: Exception, handler: FrameType) -> bool:
         return True
     entry = rejections.innermost(error)
     is_named = type(error).__name__ in handler.f_code.co_names
-    return is_named and entry.tb_frame is handler and not rejections.is_raise(entry)
+    if not is_named or entry.tb_frame is not handler or rejections.is_raise(entry):
+        return False
+    return not _gives_up(handler.f_code.co_filename, entry.tb_lineno)
+
+
+@functools.cache
+def _gives_up(file: str, line: int) -> bool:
+    """Return whether an exception in this line makes its `try` statement skip further work."""
+    try:
+        tree = ast.parse("".join(linecache.getlines(file)))
+    except SyntaxError:  # the file has changed since it was imported
+        return False
+    guards = [node for node in ast.walk(tree) if isinstance(node, ast.Try) and _guards(node, line)]
+    if not guards:
+        return False
+    innermost = guards[-1]
+    if len(innermost.body) > 1:
+        return True
+    if isinstance(innermost.body[0], ast.Return):  # its handlers return a default instead
+        return False
+    return any(isinstance(it.body[-1], ast.Return | ast.Continue) for it in innermost.handlers)
+
+
+def _guards(statement: ast.Try, line: int) -> bool:
+    return bool(statement.handlers) and statement.lineno <= line < statement.handlers[0].lineno

@@ -58,6 +58,22 @@ class PlainCatching(Plain):
             super().receive(data)
 
 
+class Dropping(Plain):
+    """A node that catches the errors of a message in the function that raises them."""
+
+    def receive(self, data):
+        try:
+            _, name, _, beat = data.decode().split()
+            struct.pack("B" if has_bug("one-byte") else "Q", 20 * int(beat))
+        except (ValueError, struct.error):
+            return
+        try:
+            self.latest[name] += 1
+        except KeyError:
+            self.latest[name] = 1
+        self.seen[name] = time.monotonic()
+
+
 class Datagrams(asyncio.DatagramProtocol):
     def __init__(self, host, join, generation, secret):
         self.core = Plain(host.name, join, generation, secret)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from fuzzfarm.targets.gossip.explaining import caught_errors
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.tests import raising_nodes as nodes
 from fuzzfarm.targets.gossip.tests.test_gossip_own_code import HEALS, REPLICA, machine_of, play
@@ -37,6 +38,30 @@ def test_a_finding_has_the_exception_its_line_and_the_message(node, bug, kind, r
     assert "on the message b'fuzzfarm " in found.expected
     assert found.line.part is Part.RAISED
     assert '"two digits"' in found.line.code
+
+
+@pytest.mark.integration
+def test_a_message_that_is_dropped_in_the_function_of_its_error_is_shown(request):
+    found = found_with("one-byte", nodes.Dropping, HEALS, [("wait", 300.0)], request)
+
+    assert "on the message b'fuzzfarm " in found.expected
+    assert "struct.pack" in found.line.code
+
+
+@pytest.mark.parametrize(
+    ("body", "handler", "gives_up"),
+    [
+        ("kind = message['kind']; handle(kind)", "pass", True),
+        ("kind = message['kind']", "return", True),
+        ("counts[name] += 1", "counts[name] = 1", False),
+        ("return members[name]", "return None", False),
+    ],
+)
+def test_a_lookup_with_a_default_drops_no_message(body, handler, gives_up, tmp_path):
+    file = tmp_path / "node.py"
+    file.write_text(f"def receive():\n try:\n  {body}\n except KeyError:\n  {handler}\n")
+
+    assert caught_errors._gives_up(str(file), 3) is gives_up
 
 
 @pytest.mark.integration
