@@ -5,12 +5,15 @@ import importlib
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import trial_cases
+from fuzzfarm.targets.frontends.pyfunction.as_subject import feature_trials, trial_cases
 from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import TriedCase
 from fuzzfarm.targets.kv.tests import usual_stores as stores
 from fuzzfarm.targets.scheduler.tests import timers
 from fuzzfarm.targets.tests import own_code
+from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.rules import FeatureUse
 
 pytestmark = pytest.mark.integration
 
@@ -67,6 +70,18 @@ def test_the_rules_of_each_trial_run_without_the_others(target, code):
         trial_cases.run_machine(job.check, subject, steps, contextlib.nullcontext, receive)
 
     assert set(errors) == {None}
+
+
+def test_a_counterexample_names_the_exception_and_not_a_later_call():
+    error = TypeError("unhashable")
+    failing = Call("receive", (b"1",), {}, time_s=1.0, ending=Ending.EXCEPTION, value=error)
+    later = Call("receive", (b"2",), {}, time_s=1.0, value=[])
+
+    def shown(*calls):
+        return feature_trials._counterexample(error, TriedCase(FeatureUse(), calls, error))
+
+    assert shown(failing, later) == "at 1 s: receive(b'1') raises TypeError('unhashable')"
+    assert shown(later) == "TypeError('unhashable')"
 
 
 class FailsOnY(stores.Cache):

@@ -13,6 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import TimeLim
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts, features
+from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError, Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Target
@@ -176,12 +177,15 @@ class FeatureTrials:
 
 def _counterexample(error: Exception, case: TriedCase) -> str:
     """Describe a failure on one line, with the call that shows it."""
+    is_machine = any(call.time_s is not None for call in case.calls)
     if not isinstance(error, Violation):
-        return case.calls[-1].brief() if case.calls else shown(error)
+        calls = case.calls
+        if is_machine:  # its other nodes or timers may go on after the call that has failed
+            calls = [call for call in calls if call.ending is Ending.EXCEPTION]
+        return calls[-1].brief() if calls else shown(error)
     summary = error.summary.split(": ", 1)[-1]  # without the name of the check
     whole = " ".join((summary + str(error).removeprefix(error.summary)).split())
     # The details of a machine describe its history, which its last call alone would not show.
-    is_machine = any(call.time_s is not None for call in case.calls)
     has_evidence = any(sign in error.detail for sign in "'\"0123456789")
     if is_machine or has_evidence or not case.calls:
         return whole
