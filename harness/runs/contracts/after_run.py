@@ -74,12 +74,15 @@ class _Review:
     def reviewed(self, run: Iterable[Envelope]) -> Iterator[Envelope]:
         """Yield the events of the run, with those of the surveys before the last one."""
         ready, untested = set(), set()
+        passed: dict[str | None, int] = {}
         for envelope in run:
             event = envelope.event
             if isinstance(event, events.JobReady):
                 ready.add(envelope.job)
             elif isinstance(event, events.JobNotTested):
                 untested.add(envelope.job)
+            elif isinstance(event, events.JobFinished) and not event.crashes:
+                passed[envelope.job] = event.executions - event.blocked_executions
             if not isinstance(event, RunFinished):
                 yield envelope
                 continue
@@ -88,7 +91,8 @@ class _Review:
                 names = {job.name for job in jobs}
                 if names & ready:
                     request = self._request(event, is_tested=not names <= untested)
-                    for found in self._survey(jobs, request):
+                    by_check = {job.selected.check_name: passed.get(job.name, 0) for job in jobs}
+                    for found in self._survey(jobs, request._replace(passed=by_check)):
                         yield envelope._replace(job=jobs[0].name, event=found)
             wall_s = round(event.wall_s + time.monotonic() - began_s, 3)
             yield envelope._replace(event=event._replace(wall_s=wall_s))

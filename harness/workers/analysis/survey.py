@@ -75,7 +75,7 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
         return
     target = importlib.import_module(spec.package).TARGET
     trying = FeatureTrials(
-        target, loaded.subject, pool, request.open_crashes, time_limit.for_one_case
+        target, loaded.subject, pool, request.open_crashes, time_limit.for_one_case, request.passed
     )
     for _ in trying.run(_trials_of(loaded, trials), Effort(request.cases, request.seconds)):
         answer = answer._replace(features=[*trying.results.values()])

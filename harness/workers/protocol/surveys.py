@@ -46,6 +46,8 @@ class SurveyRequest(NamedTuple):
     """The keys of the only inputs to compare."""
     focus: str = ""
     """The file with the changed statements to trace."""
+    passed: Mapping[str, int] = {}
+    """The executions of each check that has had no crash in this run."""
 
 
 class SurveyAnswer(NamedTuple):

@@ -117,6 +117,16 @@ def test_a_method_of_the_selection_is_saved(tmp_path):
     assert "incr" in saved["provides"]
 
 
+def test_the_cases_of_the_named_check_count_for_its_feature(tmp_path):
+    farm = farm_with(tmp_path, STORE, 'methods = { touch = "" }')
+    done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "150")
+
+    assert done.code == 0, done.stdout + done.stderr
+    (checked,) = farm.said("ContractChecked")
+    (result,) = (it for it in checked["features"] if it["declaration"] == "concurrent = true")
+    assert (result["verdict"], result["cases"] > 150) == ("holds", True)
+
+
 def test_naming_the_check_finds_a_race_that_replays_and_blocks_the_feature(tmp_path):
     farm = farm_with(tmp_path, STORE, 'methods = { incr = "bump", touch = "" }')
     done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "40")

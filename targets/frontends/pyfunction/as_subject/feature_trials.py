@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import trial_cases
@@ -56,6 +56,8 @@ class FeatureTrials:
     open_crashes: Collection[str]
     """The keys or exception classes of the failures that need no further feature."""
     limit: TimeLimit
+    passed: Mapping[str, int] = dataclasses.field(default_factory=dict)
+    """The executions of each check that has had no crash in the run."""
     results: dict[str, FeatureResult] = dataclasses.field(default_factory=dict)
     """The result so far for each declaration."""
 
@@ -116,12 +118,13 @@ class FeatureTrials:
         declared = (self.target.checks[name] for name in trial.checks)
         checks = [check.for_code or check for check in declared]
         most, enough = effort.cases, ENOUGH_INPUTS
+        cases = judged = crashes = 0
         if isinstance(checks[0], Machine):
             most, enough = effort.cases // MACHINE_COST, ENOUGH_HISTORIES
         elif isinstance(checks[0], Property):
             most, enough = effort.cases // MACHINE_COST, ENOUGH_PLANS
+            judged = self.passed.get(trial.checks[0], 0)  # naming the check switches it on
         fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
-        cases = judged = crashes = 0
 
         def receive(case: TriedCase) -> bool:
             nonlocal cases, judged, crashes
