@@ -72,11 +72,6 @@ class _Adopted:
     sleep: _Sleep | None = None
     stops: int = 0
 
-    @property
-    def is_asleep(self) -> bool:
-        sleep = self.sleep
-        return sleep is not None and not sleep.is_over
-
 
 class ThreadTimers:
     """The threads that the subject starts within this context. They are ended with it."""
@@ -202,10 +197,13 @@ class ThreadTimers:
         return self._polls <= _MOST_POLLS
 
     def _are_asleep(self) -> bool:
-        # A thread that is seen asleep first may then be woken by one that is seen asleep later.
-        before = [state.sleep for state in [*self._threads.values()]]
-        after = [*self._threads.values()]
-        return before == [state.sleep for state in after] and all(it.is_asleep for it in after)
+        # A thread may start or wake another one, and then fall asleep while we look. So all waits
+        # are collected first: if none is over afterwards, there was a moment when all slept.
+        threads = self._threads.copy()
+        sleeps = [state.sleep for state in threads.values()]
+        if [*threads] != [*self._threads]:
+            return False
+        return all(sleep is not None and not sleep.is_over for sleep in sleeps)
 
     def _signal_change(self) -> None:
         with contextlib.suppress(RuntimeError):  # the last signal has not been taken yet
