@@ -5,8 +5,16 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import click
+
+from fuzzfarm.targets.support.errors import FarmError
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.registry import Registry
+    from fuzzfarm.targets.toolkit.program.operations import Interface
 
 
 @click.command("new")
@@ -18,25 +26,42 @@ import click
     metavar="DIR",
     help="Create the target in the package DIR, relative to your pyproject.toml.",
 )
-def command(name: str, package: str) -> None:
+@click.option(
+    "--language",
+    type=click.Choice(["rust", "go", "c", "javascript"]),
+    help="Write the program that offers your code in this language to the built-in target NAME.",
+)
+@click.option(
+    "--operation",
+    metavar="NAME",
+    help="With --language, choose the kind of code if the target tests several, such as classify.",
+)
+def command(name: str, package: str, language: str | None, operation: str | None) -> None:
     """Generate a working sample target in your project.
 
     \b
     Examples:
       fuzz new rows                    # generate a target named rows
       fuzz new rows --package fuzzing  # put it into the folder fuzzing
+      fuzz new resp --language rust    # test a RESP parser in Rust
 
     NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
     Replace the sample code with your own.
 
-    For a built-in target such as resp or kv, it writes the outline of an adapter.
+    For a built-in target such as resp or kv, it writes the outline of an adapter. With --language,
+    that is a program, which is also added to pyproject.toml.
     """
     from fuzzfarm.harness.commands import scaffold
     from fuzzfarm.targets.discovery import registry, selection
 
     here = pathlib.Path.cwd()
     known = registry.discover(here)
+    if language is not None:
+        _write_program(name, known, language, operation)
+        return
+    if operation is not None:
+        raise FarmError("--operation applies only to a program: add --language")
     taken = known.found.get(name)
     is_adapter = taken is not None and any(it.of_target for it in taken.target.subjects.values())
     if not is_adapter:
@@ -58,6 +83,52 @@ def command(name: str, package: str) -> None:
         "replace sample.py with your own code, then adapt subjects.py and parse.py", err=True
     )
     click.echo(f"fuzz run {name}")
+
+
+def _write_program(target: str, known: Registry, language: str, operation: str | None) -> None:
+    from fuzzfarm.harness.commands import glue, scaffold
+    from fuzzfarm.targets.discovery import saved_subjects
+    from fuzzfarm.targets.discovery.default_subjects import save_command
+
+    first, *others = interfaces = _interfaces_of(target, known)
+    interface = next((each for each in interfaces if each.name == (operation or first.name)), None)
+    if interface is None:
+        names = ", ".join(each.name for each in interfaces)
+        raise FarmError(f"{target} has no operation {operation!r}: choose from {names}")
+    here = pathlib.Path.cwd().resolve()
+    settings = scaffold.project_file(here)
+    if not settings.exists():
+        settings = glue.settings_folder(here) / settings.name
+    name = f"fuzz_{target if interface is first else interface.name}"
+    planned = glue.planned(target, interface, language, name, here, settings.parent)
+    glue.write(planned)
+    for file in planned.files:
+        click.echo(f"wrote {os.path.relpath(file)}", err=True)
+    saved_subjects.add_program(settings, target, planned.entry)
+    click.echo(f"added it to {os.path.relpath(settings)}", err=True)
+    if others and operation is None:
+        choices = " or ".join(f"--operation {each.name}" for each in others)
+        click.echo(f"it offers {first.name}; for other code, add {choices}", err=True)
+    click.echo(f"fill in {os.path.relpath(next(iter(planned.files)))}, and then run:", err=True)
+    click.echo(save_command(target))
+
+
+def _interfaces_of(target: str, known: Registry) -> Sequence[Interface]:
+    from fuzzfarm.targets.toolkit.references import load
+
+    references = {
+        found.name: subject.interfaces
+        for found in known.found.values()
+        for subject in found.target.subjects.values()
+        if subject.interfaces
+    }
+    if target not in references:
+        raise FarmError(
+            f"{target} is no built-in target that tests a program: choose from "
+            f"{', '.join(sorted(references))}"
+        )
+    interfaces: Sequence[Interface] = load(references[target])
+    return interfaces
 
 
 def _explain_adapter(

@@ -96,6 +96,8 @@ def outside_python(selected: Selected) -> str:
     subject = selected.subject
     if clusters.entry_of(subject):
         return "the nodes of a cluster are separate programs; use their language's coverage tool"
+    if selected.program is not None:
+        return "the code under test is a separate program; use its language's coverage tool"
     if subject.instrument or subject.measured or subject.argument == OBJECT:
         return ""
     entry = server_subjects.entry_of(subject)

@@ -42,13 +42,15 @@ class Role(enum.StrEnum):
     """A part of a test case or of a schedule."""
     PYTHON = "python"
     SHELL = "shell"
+    SOURCE = "source"
+    """A statement or a comment in the language of the user's program."""
     OUTCOME = "outcome"
     """The value or the exception that a statement of a session gives."""
 
     @property
     def is_runnable(self) -> bool:
         """Whether the user can run the line, which is therefore shown whole or not at all."""
-        return self in (Role.PYTHON, Role.SHELL)
+        return self in (Role.PYTHON, Role.SHELL, Role.SOURCE)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -60,7 +62,7 @@ class Line:
     role: Role = Role.VALUE
 
     def __str__(self) -> str:
-        if self.role == Role.OUTCOME:
+        if self.role in (Role.OUTCOME, Role.SOURCE):
             return self.text
         if self.label in (PROMPT, CONTINUED):
             return f"{self.label} {self.text}".rstrip()
@@ -85,7 +87,7 @@ class Reproducer:
     is_encoded: bool = False
     """Whether the stored bytes only encode the lines, and mean nothing to a user."""
     is_session: bool = False
-    """Whether the lines are a Python session, which shows the failure without fuzzfarm."""
+    """Whether the lines are a session to paste, which shows the failure without fuzzfarm."""
 
 
 def section(label: str, steps: Iterable[str]) -> tuple[Line, ...]:

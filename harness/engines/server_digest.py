@@ -1,4 +1,4 @@
-"""Hashes the code of a server that the farm starts, so that a rebuild counts as new code."""
+"""Hashes the code of a server or a program that the farm starts, so that a rebuild is new code."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ from typing import Final
 from fuzzfarm.harness.engines.source_digest import DIGITS, package_data
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.foreign_folders import NO_CODE, walk
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
 MOST_FILES: Final = 5000
 """The number of a project's source files that are hashed."""
 _SOURCES: Final = (".py", ".rs", ".go", ".js", ".mjs", ".ts", ".rb", ".php", ".lua", ".java", ".ex")
+_OF_PROGRAMS: Final = (*_SOURCES, ".c", ".h", ".cc", ".cpp", ".hpp", ".cjs", "package-lock.json")
 _ELF, _SCRIPT = b"\x7fELF", b"#!"
 _WORD: Final = re.compile(r"[\w./+-]+")
 
@@ -40,7 +42,23 @@ def digest(entry: ServerSettings) -> str:
         files += itertools.islice(_sources(project), MOST_FILES)
         files += package_data(project)[:MOST_FILES]
     settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
-    whole = hashlib.sha256(" ".join((settings, *entry.setup)).encode())
+    return _of_files(" ".join((settings, *entry.setup)), files)
+
+
+@functools.cache
+def program_digest(program: ProgramSettings) -> str:
+    """Return a digest of a program that has been built, and of the project's sources.
+
+    The sources always count, because a fix may lie in a shared library or in a script.
+    """
+    project = pathlib.Path(program.project)
+    files = _named_files(ServerSettings(program.name, command=program.command), project)
+    files += itertools.islice(_sources(project, _OF_PROGRAMS), MOST_FILES)
+    return _of_files(json.dumps([program.command, program.build]), files)
+
+
+def _of_files(settings: str, files: list[pathlib.Path]) -> str:
+    whole = hashlib.sha256(settings.encode())
     for file in dict.fromkeys(files):
         with contextlib.suppress(OSError), file.open("rb") as content:
             whole.update(hashlib.file_digest(content, "sha256").digest())
@@ -96,9 +114,9 @@ def _head(file: pathlib.Path, size: int = len(_ELF)) -> bytes:
     return b""
 
 
-def _sources(project: pathlib.Path) -> Iterator[pathlib.Path]:
+def _sources(project: pathlib.Path, endings: tuple[str, ...] = _SOURCES) -> Iterator[pathlib.Path]:
     # A server may run from `build` or `dist`. Maven and cargo rewrite `target` in each start.
     for folder, below, names in walk(project, NO_CODE):
         if "target" in below:
             below.remove("target")
-        yield from _existing(folder, [name for name in names if name.endswith(_SOURCES)])
+        yield from _existing(folder, [name for name in names if name.endswith(endings)])

@@ -43,6 +43,8 @@ class Demonstration:
     needs: tuple[str, ...] = ()
     session: tuple[Step, ...] = ()
     """The statements to paste, beginning with the imports, each with its outcome."""
+    language: str = ""
+    """The language of a program's session, whose outcomes are comments. It is empty for Python."""
     is_rejection: bool = False
     """Whether the last statement raises an exception, so that a caller notices the failure."""
     line: SourceLine | None = None
@@ -130,6 +132,7 @@ class Demonstration:
             expected=str(record["expected"]),
             needs=tuple(map(str, record["needs"])),
             session=tuple(Step(str(one["code"]), str(one["outcome"])) for one in record["session"]),
+            language=str(record.get("language", "")),
             is_rejection=bool(record["is_rejection"]),
             line=_line(record["line"]) if record["line"] else None,
             suspect=_line(record["suspect"]) if record["suspect"] else None,

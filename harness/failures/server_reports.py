@@ -51,7 +51,7 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     if error.summary == failures.TOO_BIG:
         found = report.failure(TOOL, report.OUT_OF_MEMORY, error.summary, ())
     elif is_dead or error.summary == failures.REPORTED:
-        found = _of_output(error)
+        found = of_output(error)
     if found is None:
         return dataclasses.replace(plain, type="Violation", server=error.oracle)
     text = f"{error.summary}\n{error.output.strip()[-(MAX_TEXT // 2) :]}\n"
@@ -62,7 +62,7 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     return dataclasses.replace(found, text=text, server=error.oracle, evidence=plain.evidence)
 
 
-def _of_output(error: ServerFailure) -> Failure:
+def of_output(error: ServerFailure) -> Failure:
     """Return the failure in a server's output, with the fingerprint that version 9 gave it."""
     before = _own_report(error.output) or parsed(error.output) or _last_words(error, error.output)
     output = reports.without_disconnects(error.output)

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.native.report import PROGRAM
 
 MAX_REPORTED: Final = 16
 """The number of occurrences of one unnamed failure that a worker reports."""
@@ -39,7 +40,8 @@ def notice(failure: Failure) -> tuple[str, ...]:
     """Return the lines that explain an unnamed failure, and none for any other."""
     if not is_unnamed(failure):
         return ()
-    fix = "have the server print a stack trace, or build it" if failure.server else "build the code"
+    is_server = failure.server and failure.tool != PROGRAM
+    fix = "have the server print a stack trace, or build it" if is_server else "build the code"
     return (
         "unnamed: no report shows where it failed, so this crash may be several bugs",
         f"  to separate them, {fix} with debug information and a sanitizer",

@@ -166,6 +166,10 @@ class Job:
 
             entry = server_subjects.entry_of(self.selected.subject)
             return digest(entry) if entry and entry.command else ""
+        if program := self.selected.program:
+            from fuzzfarm.harness.engines.server_digest import program_digest
+
+            return program_digest(program)
         if cluster := clusters.entry_of(self.selected.subject):
             from fuzzfarm.harness.engines.server_digest import cluster_digest
 
@@ -197,8 +201,8 @@ class Job:
             entry = server_subjects.entry_of(self.selected.subject)
             if not (entry and entry.command and python_probe.is_python(entry)):
                 return None
-        is_python = self.usual_engine.is_python and not clusters.entry_of(self.selected.subject)
-        return packages.current() if is_python else None
+        is_apart = clusters.entry_of(self.selected.subject) or self.selected.program
+        return packages.current() if self.usual_engine.is_python and not is_apart else None
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """Return the specification for a child process of this job that works in `folder`."""
@@ -414,6 +418,11 @@ def with_instrumented_builds(
 
 
 def _prepared(item: Selected, home: Home) -> Selected:
+    if item.program is not None:
+        from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
+
+        with progress.phase("building the program"):
+            return program_builds.prepare_for_run(item, home.root)
     prepare = engine_of(item.check).prepare
     if prepare is None:
         return item

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.failures.demonstration import Demonstration
-from fuzzfarm.targets.toolkit.explanations import Explainer, FailedCase
+from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.rules import Rule
 
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 ALWAYS_ASSESSED: Final = 200
 """The number of repeats of a failure after which only one in `STRIDE` is assessed."""
 STRIDE: Final = 16
+_CHECK_NAME: Final = re.compile(r"^[a-z-]+: ")
 Assess = Callable[[BaseException, bytes], Demonstration | None]
 
 
@@ -34,6 +36,22 @@ def assessed(explainer: Explainer, failed: FailedCase) -> Demonstration | None:
         return found
     reason = f"{rule.sentence.removesuffix('.')} ({rule.source})"
     return dataclasses.replace(found, rule=rule.name, severity=rule.severity, reason=reason)
+
+
+def in_words(
+    assessment: Demonstration, explanation: Explanation, failed: FailedCase
+) -> Demonstration:
+    """Return an assessed failure with all of its explanation but the calls."""
+    summary = explanation.summary
+    if not summary and failed.violation is not None:
+        summary = _CHECK_NAME.sub("", failed.violation.summary)
+    return dataclasses.replace(
+        assessment,
+        function=explanation.function,
+        summary=summary,
+        expected=explanation.expected,
+        needs=tuple(sorted(set(explanation.needs))),
+    )
 
 
 def assessor(loaded: Loaded, check: str) -> Assess:

@@ -25,6 +25,8 @@ def path_of(error: BaseException) -> object:
     """
     if servers.is_failure(error):  # all of them are raised on one code path
         return fingerprint(servers.failure_of(error), ()), error.oracle
+    if servers.is_program_crash(error):
+        return fingerprint(servers.failure_of(error), ())
     if error.__context__ is None and not isinstance(error, BaseExceptionGroup):
         return quick_key(error), _message_template(error)
     keys: list[object] = []

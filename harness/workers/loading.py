@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
-from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
+from fuzzfarm.harness.workers import detectors, forks, limits, servers, uncaught_errors
 from fuzzfarm.harness.workers.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.workers.instrumentation.variants import Rewrite
@@ -160,6 +160,7 @@ def load_job(
 
         adapter = broken_sample.BrokenSubject(broken, explainer)
         check, explainer = broken_sample.in_place_of(check), broken_sample.EXPLAINER
+    servers.close_programs()
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)

@@ -18,6 +18,7 @@ from fuzzfarm.harness.workers.instrumentation import code_words, omissions
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import vocabulary
+from fuzzfarm.targets.toolkit.program.settings import in_record
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
@@ -94,10 +95,13 @@ class Guide:
 
 
 def start(spec: Spec, loaded: Loaded) -> Guide | None:
-    """Follow the job's server and return its guide, if the job starts a server of the user."""
+    """Return the guide that follows the user's server or program, if the job starts one."""
+    described = loaded.subject.described
+    if described and loaded.subject.of_target and (program := in_record(described.settings)):
+        return None if spec.deterministic else _following(program.subject, spec)
     scheme, _, name = spec.subject.partition("://")
     entry = None
-    if scheme == "server" and (described := loaded.subject.described):
+    if scheme == "server" and described:
         from fuzzfarm.targets.toolkit.servers.settings import from_record
 
         entry = from_record(described.settings)
@@ -105,9 +109,13 @@ def start(spec: Spec, loaded: Loaded) -> Guide | None:
     if scheme == "tcp" or (entry and not entry.command):
         omissions.report("server", [name], BY_ADDRESS)
     elif entry and not spec.deterministic:  # a server's threads and timers would make the run vary
-        from fuzzfarm.targets.toolkit.servers.coverage import starts
-
-        guide = Guide(entry.name, spec.secrets)
-        starts.listen(entry.name, guide.started)
-        return guide
+        return _following(entry.name, spec)
     return None
+
+
+def _following(name: str, spec: Spec) -> Guide:
+    from fuzzfarm.targets.toolkit.servers.coverage import starts
+
+    guide = Guide(name, spec.secrets)
+    starts.listen(name, guide.started)
+    return guide

@@ -15,12 +15,15 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets.support.web_applications import attribution_of
 
 if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
     from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 
 RECENT: Final = 4000
 """The number of recent inputs among which the cause of a server's delayed failure is sought."""
 _LAUNCHER: Final = "fuzzfarm.targets.toolkit.servers.launcher"
 _FAILURES: Final = "fuzzfarm.targets.toolkit.servers.failures"
+_OUTCOMES: Final = "fuzzfarm.targets.toolkit.program.outcomes"
+_CALLING: Final = "fuzzfarm.targets.toolkit.program.calling"
 
 
 def are_used() -> bool:
@@ -38,6 +41,22 @@ def is_failure(error: BaseException | None) -> TypeGuard[ServerFailure]:
     return _FAILURES in sys.modules and isinstance(error, sys.modules[_FAILURES].ServerFailure)
 
 
+def is_program_crash(error: BaseException | None) -> TypeGuard[ProgramCrash]:
+    """Return whether an error is the crash of a program that a built-in target calls."""
+    return _OUTCOMES in sys.modules and isinstance(error, sys.modules[_OUTCOMES].ProgramCrash)
+
+
+def needs_restart(error: BaseException) -> bool:
+    """Return whether an error is costly, because it comes from another process that has ended."""
+    return is_failure(error) or is_program_crash(error)
+
+
+def close_programs() -> None:
+    """End the programs that the samples have started. Each fork starts its own."""
+    if _CALLING in sys.modules:
+        sys.modules[_CALLING].close_all()
+
+
 def is_undecided(error: BaseException | None) -> bool:
     """Return whether an error stands for an execution without a verdict, and count it if so."""
     if _FAILURES not in sys.modules or not isinstance(error, sys.modules[_FAILURES].Undecided):
@@ -48,6 +67,10 @@ def is_undecided(error: BaseException | None) -> bool:
 
 def failure_of(error: BaseException) -> Failure:
     """Return the failure for an exception. A server's is named by the server's own report."""
+    if is_program_crash(error):
+        from fuzzfarm.harness.failures.program_reports import failure_of_crash
+
+        return failure_of_crash(error)
     plain = from_exception(error)
     if not is_failure(error):
         return _attributed(plain, error)

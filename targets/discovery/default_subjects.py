@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import pathlib
 import shlex
@@ -11,6 +12,8 @@ from typing import Any, Final
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.toolkit.program import settings as program_settings
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 TABLE: Final = "tool.fuzzfarm.subjects"
 FOLDER: Final = "in"
@@ -26,10 +29,12 @@ class Entry:
     declarations: Mapping[str, Any]
     where: str
     """The beginning of a message about the entry."""
+    program: ProgramSettings | None = None
+    """The program, if the entry has a `command`. Its subject is then `program:NAME`."""
 
     @property
     def is_code(self) -> bool:
-        """Whether the entry names a function or a class."""
+        """Whether the entry names a function, a class or a program."""
         return ":" in self.subject and "://" not in self.subject
 
 
@@ -53,16 +58,48 @@ def parsed(file: pathlib.Path, target: str, value: object) -> tuple[list[Entry],
             found.append(_entry(item, file.parent, f"{file}: {target} in [{TABLE}]"))
         except FarmError as error:
             errors.append(error)
+    programs = [entry for entry in found if entry.program]
+    for index, entry in enumerate(programs):
+        if any(other.subject == entry.subject for other in programs[:index]):
+            found.remove(entry)
+            fix = 'give one of them a key such as name = "other"'
+            errors.append(FarmError(f"{entry.where} has {entry.subject} twice: {fix}"))
     return found, errors
+
+
+def program_named(target: str, subject: str) -> Entry | None:
+    """Return the entry of the program with this name in a selection, if the target has one."""
+    name = user_code.split_options(subject)[0]
+    if not name.startswith(f"{program_settings.MODULE}:"):
+        return None
+    of_target = entries().get(target, ())
+    return next((entry for entry in of_target if entry.program and entry.subject == name), None)
+
+
+def subject_in(value: object, folder: pathlib.Path) -> str | None:
+    """Return the code or the program that the value of one entry names, or None if it is wrong."""
+    if isinstance(value, Mapping) and "command" in value:
+        with contextlib.suppress(FarmError):
+            return program_settings.read(value, folder, "").subject
+        return None
+    code = value.get("code") if isinstance(value, Mapping) else value
+    return code if isinstance(code, str) else None
 
 
 def _entry(value: object, folder: pathlib.Path, where: str) -> Entry:
     declarations = dict(value) if isinstance(value, Mapping) else {"code": value}
+    if "command" in declarations:
+        if "code" in declarations:
+            raise FarmError(f"{where} has both code and command: remove one")
+        program = program_settings.read(declarations, folder, where)
+        contract = {key: it for key, it in declarations.items() if not program_settings.is_key(key)}
+        return Entry(program.subject, contract, where, program)
     subject = declarations.pop("code", None)
     if not isinstance(subject, str) or not subject.strip():
         raise FarmError(
             f'{where} names no code: write "mylib:parse", a table such as '
-            '{ code = "mylib:parse", allow = ["ValueError"] }, or a list of those'
+            '{ code = "mylib:parse", allow = ["ValueError"] } or { command = ["./fuzz"] }, or a '
+            "list of those"
         )
     entry = Entry(importable(subject, folder), declarations, where)
     if declarations and not entry.is_code:

@@ -95,6 +95,25 @@ def save(target: str, subject: str, values: Mapping[str, object]) -> Saved:
     return Saved(file, is_new, changed)
 
 
+def add_program(file: pathlib.Path, target: str, entry: Mapping[str, object]) -> None:
+    """Add a program to a target's subjects, unless it is there. Raise FarmError like `save`."""
+    subject = default_subjects.subject_in(entry, file.parent) or ""
+    with files.editing(file) as draft:
+        entries = _Entries(Document(draft.text), _subjects_in(draft.data, file), target)
+        if entries.index_of(subject, file.parent) is not None:
+            return
+        try:
+            entries.add(dict(entry))
+            entries.wrap_long_lines(draft.text)
+            draft.text = entries.document.text
+            _require_data(draft.text, draft.data)
+        except (LayoutError, tomllib.TOMLDecodeError) as error:
+            raise FarmError(
+                f"{file} cannot be edited: {error}: add {written(entry)} to {target} in [{TABLE}] "
+                "yourself"
+            ) from error
+
+
 def _subjects_in(data: Any, file: pathlib.Path) -> Any:
     """Return the table of subjects in a file's data, to which it is added if necessary."""
     for key in _SUBJECTS:
@@ -160,14 +179,13 @@ class _Entries:
     def index_of(self, code: str, folder: pathlib.Path) -> int | None:
         """Return the index of the last entry for some code, which is the one that counts."""
         for index in reversed(range(len(self._items))):
-            item = self._items[index]
-            other = item.get(_CODE) if isinstance(item, dict) else item
-            if isinstance(other, str) and _identity(other, folder) == _identity(code, folder):
+            other = default_subjects.subject_in(self._items[index], folder)
+            if other is not None and _identity(other, folder) == _identity(code, folder):
                 return index
         return None
 
-    def add(self, code: str) -> int:
-        """Add an entry without declarations, and return its index."""
+    def add(self, code: str | dict[str, object]) -> int:
+        """Add an entry without declarations, and return its index. A program's is a table."""
         index = len(self._items)
         if self.target not in self.subjects:
             self.document.add(_SUBJECTS, self.target, code)
@@ -180,14 +198,20 @@ class _Entries:
             self.document.append(self._path, code)
             self._items.append(code)
         else:
-            self.document.add_section((*self._path, index), _CODE, code)
-            self._items.append({_CODE: code})
+            table = code if isinstance(code, dict) else {_CODE: code}
+            (key, value), *others = table.items()
+            self.document.add_section((*self._path, index), key, value)
+            for key, value in others:
+                self.document.add((*self._path, index), key, value)
+            self._items.append(table)
         return index
 
     def extend(self, index: int, values: Mapping[str, Any]) -> dict[str, object]:
         """Add the keys and the items of lists that an entry lacks, and return what has changed."""
         item = self._items[index]
-        _, options = user_code.split_options(item[_CODE] if isinstance(item, dict) else item)
+        _, options = user_code.split_options(
+            item.get(_CODE, "") if isinstance(item, dict) else item
+        )
         in_name = {key.replace("_", "-") for key in options}
         changed = {}
         for key, value in values.items():

@@ -22,6 +22,7 @@ from fuzzfarm.targets.discovery.server_subjects import SUBJECT
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit.kinds import CODE, Check, Subject, for_check, for_subject, spelled
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings, in_record
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 _LISTED = 8
@@ -47,8 +48,16 @@ class Selected:
         return not self.found.built_in or self.subject.described is not None
 
     @property
+    def program(self) -> ProgramSettings | None:
+        """The program, if the user's code for a built-in target is one."""
+        described = self.subject.described
+        return in_record(described.settings) if described and self.subject.of_target else None
+
+    @property
     def command(self) -> tuple[str, ...]:
-        """The command that starts the user's server or node, and empty for any other subject."""
+        """The command that starts the user's server, node or program, and empty for any other."""
+        if self.program is not None:
+            return self.program.command
         settings = self.subject.described.settings if self.subject.described else {}
         entry = settings.get(server_subjects.SUBJECT) or settings.get(cluster_tables.NAME) or {}
         return tuple(entry.get("command", ()))
@@ -394,7 +403,10 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
         for name in names
     )
     is_named = pattern.check == check_name
-    return [item for item in items if is_named or check_name not in item.subject.by_name]
+    chosen = [item for item in items if is_named or check_name not in item.subject.by_name]
+    if is_named and any(check_name in item.subject.without_checks for item in chosen):
+        raise FarmError(f"{pattern.text!r}: only Python code can be tested for {check_name}")
+    return chosen
 
 
 def resolved(

@@ -102,13 +102,13 @@ class Features:
     """The time after which a dead member is no longer listed."""
     keeps_deletions: float = feature(0.0)
     """The time for which the map remembers a deletion, if that is limited."""
-    secret: bool = feature(False)
+    secret: bool = feature(False, needs_python=True)
     """Whether a node that is made with another `secret` is kept out."""
     moves: bool = feature(False)
     """Whether a node may restart at a new address."""
     clock_jumps: bool = feature(False)
     """Whether a host's wall clock may jump forward or back."""
-    stalls: bool = feature(False)
+    stalls: bool = feature(False, needs_python=True)
     """Whether one task of a node may pause while the others continue."""
     max_rate: int = feature(0)
     """The most datagrams that a node sends per second under any conditions."""

@@ -103,7 +103,7 @@ class Features:
     """The number of keys that the store holds before it evicts or rejects one."""
     evicts: str = feature("any", ("lru", "fifo"))
     """The key that a full store evicts: the least recently used one, or the oldest one."""
-    max_memory: int = feature(0)
+    max_memory: int = feature(0, needs_python=True)
     """The bytes that the store is given as its limit, through a parameter such as `max_memory`."""
     lifetime: float = feature(0.0)
     """The seconds after which a key expires if it was set without a time to live."""
@@ -117,7 +117,7 @@ class Features:
     """Whether a new store on the same files has every acknowledged write, even without `close`."""
     buffered: bool = feature(False)
     """Whether a persistent store promises that only after `commit` or `close`."""
-    concurrent: bool = feature(False)
+    concurrent: bool = feature(False, needs_python=True)
     """Whether several threads, or the tasks of asynchronous code, may call one store at once."""
 
 

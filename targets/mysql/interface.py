@@ -61,7 +61,7 @@ class Features:
     """Whether a reader joins the packets of a payload of 16 MiB or more."""
     empty_packets: bool = feature(False)
     """Whether a reader returns a packet without a payload."""
-    bounded_memory: bool = feature(False)
+    bounded_memory: bool = feature(False, needs_python=True)
     """Whether a reader reserves no memory for bytes that have not arrived."""
     rejects: tuple[str, ...] = feature((), tuple(Flaw))
     """The flaws for which a packet gives no result."""

@@ -79,7 +79,7 @@ class Features:
     """The number of arrays that may enclose a value."""
     max_elements: int = feature(0)
     max_bulk_bytes: int = feature(0)
-    linear: bool = feature(False)
+    linear: bool = feature(False, needs_python=True)
 
 
 RESP2: Final = Features(linear=True)

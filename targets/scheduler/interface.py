@@ -136,11 +136,11 @@ class Features:
     """Whether expressions can apply in time zones other than UTC."""
     validates: bool = feature(False)
     """Whether it gets invalid expressions although it lacks the trait `validation`."""
-    isolates: bool = feature(False)
+    isolates: bool = feature(False, needs_python=True)
     """Whether the other jobs still run if one job fails at every tick."""
     persistent: bool = feature(False)
     """Whether a new instance on the same path has the jobs of the old one."""
-    concurrent: bool = feature(False)
+    concurrent: bool = feature(False, needs_python=True)
     """Whether several threads, or the tasks of asynchronous code, may call it at once."""
 
 

@@ -100,7 +100,7 @@ class Features:
     distinguishes: tuple[str, ...] = feature((), choices=WORDS["distinguishes"])
     keeps_names: bool = feature(False)
     idempotent: bool = feature(False)
-    linear: bool = feature(False)
+    linear: bool = feature(False, needs_python=True)
     max_bytes: int = feature(0)
     """The size above which it may begin to reject statements that it has accepted before."""
     growth: float = feature(1.0)

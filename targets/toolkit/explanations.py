@@ -83,6 +83,8 @@ class Explanation:
     """The calls and the test, unless they have no short form."""
     alternative: Explanation | None = None
     """The explanation to use if the test of this one does not fail."""
+    replay: Callable[[], object] | None = None
+    """A function that makes the calls of a recorded script, so that a program's can be shown."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

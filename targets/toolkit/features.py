@@ -49,9 +49,18 @@ def last_needed(lines: Sequence[str], needs: Collection[str]) -> str | None:
     return next((line for line in reversed(lines) if name_in(line) in needs), None)
 
 
-def feature(default: T, choices: tuple[str, ...] = ()) -> T:
-    """Return a field. `choices` has the words that a text or a list may have."""
-    return dataclasses.field(default=default, metadata={"choices": choices})
+def feature(default: T, choices: tuple[str, ...] = (), *, needs_python: bool = False) -> T:
+    """Return a field. `choices` has the words that a text or a list may have.
+
+    With `needs_python`, its rules need more than the protocol of programs carries.
+    """
+    metadata = {"choices": choices, "needs_python": needs_python}
+    return dataclasses.field(default=default, metadata=metadata)
+
+
+def only_for_python(kind: Any) -> list[str]:
+    """Return the keys of the features that a program cannot have."""
+    return [_key(field) for field in dataclasses.fields(kind) if field.metadata.get("needs_python")]
 
 
 def declared(kind: type[T], settings: Mapping[str, Any]) -> T:

@@ -174,6 +174,8 @@ class Subject:
     """The name of the target, if the subject is a function or class that the user names."""
     by_name: tuple[str, ...] = ()
     """The checks that run on this subject only if a selection names them."""
+    without_checks: tuple[str, ...] = ()
+    """The checks and the features that cannot test this subject, because it is a program."""
     reserves_memory: bool = False
     """The default of `Described.reserves_memory` for the user's code."""
     examples: Reference | None = None
@@ -181,6 +183,8 @@ class Subject:
 
     They go through the cases of a specification one by one. The function runs in the supervisor.
     """
+    interfaces: Reference | None = None
+    """A reference to the `Interface` records through which a program can be the user's code."""
 
 
 class Running:
@@ -221,9 +225,9 @@ def code_subject(
 ) -> Subject:
     """Return the subject through which a built-in target tests the user's function or class.
 
-    The target needs `Features` in `interface.py`, and `adapt` in `subjects/code.py`. A check in
-    `by_name` also runs if the user declares the feature of the same name. With `has_examples`, it
-    needs `examples` in `inputs/examples.py`.
+    The target needs `Features` in `interface.py`, `adapt` in `subjects/code.py`, and `INTERFACES`
+    in `subjects/program.py`. A check in `by_name` also runs if the user declares the feature of the
+    same name. With `has_examples`, it needs `examples` in `inputs/examples.py`.
     """
     return Subject(
         adapter=f"fuzzfarm.targets.{target}.subjects.code:adapt",
@@ -235,6 +239,7 @@ def code_subject(
         by_name=by_name,
         reserves_memory=reserves_memory,
         examples=f"fuzzfarm.targets.{target}.inputs.examples:examples" if has_examples else None,
+        interfaces=f"fuzzfarm.targets.{target}.subjects.program:INTERFACES",
     )
 
 

@@ -35,20 +35,30 @@ def literal(value: object) -> str:
 
 
 def _text(value: str | bytes) -> str:
+    pieces = ((_quoted(piece), count) for piece, count in repetitions(value))
+    return " + ".join(piece if count == 1 else f"{piece} * {count}" for piece, count in pieces)
+
+
+def repetitions(value: str | bytes) -> list[tuple[str | bytes, int]]:
+    """Split a long text into pieces, each with the number of times that it is repeated.
+
+    >>> repetitions("(" * 200 + "1")
+    [('(', 200), ('1', 1)]
+    """
     if not SHORT < len(value) <= MOST_SEARCHED:
-        return _quoted(value)
+        return [(value, 1)]
     text = value if isinstance(value, str) else value.decode("latin-1")
-    terms, position = [], 0
+    pieces, position = [], 0
     for run in _RUN.finditer(text):
         if len(run[0]) < _LEAST_RUN:
             continue
         if run.start() > position:
-            terms.append(_quoted(value[position : run.start()]))
-        terms.append(f"{_quoted(value[run.start() : run.end(1)])} * {len(run[0]) // len(run[1])}")
+            pieces.append((value[position : run.start()], 1))
+        pieces.append((value[run.start() : run.end(1)], len(run[0]) // len(run[1])))
         position = run.end()
     if position < len(value):
-        terms.append(_quoted(value[position:]))
-    return " + ".join(terms)
+        pieces.append((value[position:], 1))
+    return pieces
 
 
 def _quoted(value: str | bytes) -> str:

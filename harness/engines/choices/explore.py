@@ -417,5 +417,5 @@ class Explorer:
 
 def is_cheap(error: BaseException) -> bool:
     """Return whether a failure costs neither a timeout, nor much memory, nor a server's restart."""
-    is_costly = isinstance(error, MemoryError | RecursionError) or servers.is_failure(error)
+    is_costly = isinstance(error, MemoryError | RecursionError) or servers.needs_restart(error)
     return isinstance(error, Exception) and not is_costly

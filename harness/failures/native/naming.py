@@ -95,7 +95,8 @@ def headline(failure: Failure) -> str:
     type_ = "hang" if failure.kind == "hang" else failure.type
     frame = culprit(failure)
     if frame is None:
-        return f"{type_} in the server" if failure.server else type_
+        where = "program" if failure.tool == report.PROGRAM else "server"
+        return f"{type_} in the {where}" if failure.server else type_
     if frame.function in (UNKNOWN, ANONYMOUS, TOP_LEVEL):
         return f"{type_} in {frame.file.rpartition('/')[2]}"
     if frame.file.endswith(".go") and failure.type != "test failure":

@@ -12,6 +12,8 @@ STACK_OVERFLOW = "stack-overflow"
 HANG = "Hang"
 LEAK = "memory leak"
 DATA_RACE = "data race"
+PROGRAM = "program"
+"""The tool of a failure without a stack in a program that a built-in target calls."""
 _KINDS = {OUT_OF_MEMORY: "memory", HANG: "hang", LEAK: "leak"}
 _WORDS = re.compile(r"(?:[A-Za-z][A-Za-z_'-]*+(?= |[:,;.!]?(?: |$)|::) *)*")
 

@@ -83,7 +83,9 @@ def failing_of(crash: Crash) -> Failing:
 def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
     failure, demonstration = failing.failure, failing.failure.demonstration
-    if demonstration and demonstration.session:
+    if demonstration and demonstration.session and demonstration.language:
+        reproducer = _masked(sessions.of_program(demonstration.session))
+    elif demonstration and demonstration.session:
         reproducer = _masked(sessions.reproducer_of(demonstration.session))
     else:
         reproducer = _masked(reproducer_of(failing))

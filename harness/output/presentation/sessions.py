@@ -1,4 +1,4 @@
-"""Shows the calls of a demonstration as an interactive Python session."""
+"""Shows the calls of a demonstration as a Python session, or as a program's statements."""
 
 from __future__ import annotations
 
@@ -14,6 +14,13 @@ def reproducer_of(session: Sequence[Step]) -> Reproducer:
     call = " ".join(line.strip() for line in last.code.splitlines())
     short = Line("last call", f"{call} gives {last.outcome}" if last.outcome else call, Role.STEP)
     return Reproducer(tuple(_lines(session)), short, is_encoded=True, is_session=True)
+
+
+def of_program(session: Sequence[Step]) -> Reproducer:
+    """Return the reproducer of statements whose outcomes are comments."""
+    lines = tuple(Line("", text, Role.SOURCE) for step in session for text in step if text)
+    short = Line("last call", " ".join(filter(None, session[-1])), Role.STEP)
+    return Reproducer(lines, short, is_encoded=True, is_session=True)
 
 
 def _lines(session: Sequence[Step]) -> Iterator[Line]:

@@ -90,6 +90,8 @@ def _passes(outcome: ReplayOutcome, job: Job, data: bytes) -> bool:
 
 def _is_cheap(job: Job, crash: Crash) -> bool:
     """Return whether one process survives many failures of this kind."""
+    if job.selected.program is not None:
+        return crash.kind == "oracle"
     is_raised = crash.kind in ("exception", "oracle") and not job.selected.command
     return is_raised and job.usual_engine.is_python
 

@@ -15,7 +15,7 @@ from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, SurveyRequest
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcripts, trial_cases
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.references import load
@@ -39,7 +39,7 @@ class SubjectResults:
         checks = importlib.import_module(spec.package).TARGET.checks
         self._checks = {name: checks[name] for name in request.checks}
         assert loaded.subject.described is not None, "the user's code is always described"
-        self._code = Code(loaded.subject.described.settings)
+        self._code = code_of(loaded.subject.described.settings)
         self._tracer = focus.Tracer(focus.read(request.focus)) if request.focus else None
 
     def work(self) -> dict[str, int]:

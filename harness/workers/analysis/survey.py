@@ -89,5 +89,7 @@ def _trials_of(loaded: Loaded, trials: Trials) -> list[Trial]:
     found: list[Trial] = []
     # Measuring a limit calls the code, which may crash or be slow. The trials before it remain.
     with contextlib.suppress(Exception, time_limit.TooLongError), time_limit.for_one_case():
-        found.extend(trials.features(loaded.adapter))
+        for trial in trials.features(loaded.adapter):
+            if trial.key not in loaded.subject.without_checks:
+                found.append(trial)
     return found

@@ -8,8 +8,8 @@ import pathlib
 import textwrap
 import traceback
 import types
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, NoReturn
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple, NoReturn, TypeVar
 
 from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.harness.workers.demonstrating import sources
@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
 from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import LastLine, SourceLine
 
+T = TypeVar("T")
 _FILE: Final = "<finding>"
 
 
@@ -76,6 +77,17 @@ def session(steps: Sequence[Step], own: Sequence[str]) -> Session:
     if not done[-1].outcome and _is_expression(done[-1].code):
         done[-1] = Step(done[-1].code, "None")
     return Session(done, tracer.found, has_raised, tracer.executed)
+
+
+def folder_after(steps: Sequence[Step], look: Callable[[pathlib.Path], T]) -> T:
+    """Run a session without watching its lines, and return the result of a look at its folder."""
+    with _folder() as folder:
+        namespace: dict[str, Any] = {"__name__": "__main__", sources.FOLDER: folder}
+        for step in steps:
+            if step.code != sources.NEW_FOLDER:
+                with contextlib.suppress(Exception):  # the exception is the outcome
+                    exec(compile(step.code, _FILE, "exec"), namespace)
+        return look(folder)
 
 
 def _is_expression(code: str) -> bool:

@@ -10,6 +10,8 @@ from typing import Final
 from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.targets.toolkit.scripts import Script, Step
 
+MOST_SOURCE: Final = 16_000
+"""The number of characters beyond which a script is no short form."""
 FOLDER: Final = "tmp_path"
 NEW_FOLDER: Final = f"{FOLDER} = pathlib.Path(tempfile.mkdtemp()).resolve()"
 PYTEST: Final = "import pytest"

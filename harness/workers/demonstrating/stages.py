@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import re
 import signal
 import time
 import traceback
@@ -13,21 +12,19 @@ from typing import Final
 
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
-from fuzzfarm.harness.workers.convincing_examples import assessed
+from fuzzfarm.harness.workers.convincing_examples import assessed, in_words
 from fuzzfarm.harness.workers.demonstrating import running, sources
 from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_S: Final = 4.0
 """The CPU seconds after which a stage is abandoned."""
-MOST_SOURCE: Final = 16_000
-"""The number of characters beyond which a script is no short form."""
-_CHECK_NAME: Final = re.compile(r"^[a-z-]+: ")
 
 
 class _AbandonedError(BaseException):
@@ -46,6 +43,15 @@ def of(
         found = assessed(explainer, failed)
     yield found
     if found is None or not explains:
+        return
+    described = loaded.subject.described
+    if described is not None and in_record(described.settings) is not None:
+        from fuzzfarm.harness.workers.demonstrating import program_calls
+
+        for stage in program_calls.stages(found, explainer, failed, described.settings):
+            with _optional():
+                found = stage()
+            yield found
         return
     executed: dict[tuple[str, int], str] = {}
     with _optional():
@@ -97,18 +103,9 @@ def explained(
     """
     if explanation is None:
         return assessment
-    summary = explanation.summary
-    if not summary and failed.violation is not None:
-        summary = _CHECK_NAME.sub("", failed.violation.summary)
-    found = dataclasses.replace(
-        assessment,
-        function=explanation.function,
-        summary=summary,
-        expected=explanation.expected,
-        needs=tuple(sorted(set(explanation.needs))),
-    )
+    found = in_words(assessment, explanation, failed)
     script = explanation.script
-    if script is None or sum(map(len, (*script.test, *script.definitions))) > MOST_SOURCE:
+    if script is None or sum(map(len, (*script.test, *script.definitions))) > sources.MOST_SOURCE:
         return found
     steps, test = sources.session_of(script), sources.test_of(script)
     if script.is_recorded:

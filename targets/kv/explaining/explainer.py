@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -13,7 +14,7 @@ from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog, is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
-from fuzzfarm.targets.kv.explaining import races
+from fuzzfarm.targets.kv.explaining import observing, races
 from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import fails_alike, reduced
 from fuzzfarm.targets.kv.explaining.writing import Writer
@@ -74,6 +75,7 @@ def explain(failed: FailedCase) -> Explanation | None:
         expected=expected,
         needs=tuple(_needs([*unfolded(story)], error)) if can_replay(error) else (),
         script=script,
+        replay=functools.partial(observing.replay, subject, [*unfolded(story)]),
     )
 
 

@@ -78,6 +78,17 @@ def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
     return Observation(first, made, line, use, kept, for_missing, awaited)
 
 
+def replay(subject: OwnStore, operations: Sequence[Operation]) -> None:
+    """Make the calls of some operations on a new store, and no further ones but `close`."""
+    with subject.timeline() as timeline:
+        store = subject.shape.calls(timeline)
+        for operation in operations:
+            _calls(store, operation)
+        if Operation("count") in operations:
+            for key in written_keys(operations):
+                store.get(key)
+
+
 def written_keys(operations: Sequence[Operation]) -> list[str]:
     """Return the keys to which some operations may have given a value."""
     writes = (

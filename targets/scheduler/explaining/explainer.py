@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -11,6 +12,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
 from fuzzfarm.targets.scheduler.explaining import races, writing
+from fuzzfarm.targets.scheduler.explaining.observing import observe
 from fuzzfarm.targets.scheduler.explaining.reducing import HOURLY, PLAIN_START_S, job_of, reduced
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
@@ -64,7 +66,13 @@ def explain(failed: FailedCase) -> Explanation | None:
     else:
         story = log.operations if parts.next_time is None else log.operations[-1:]
     expected, script = writing.written(parts, story, error)
-    return Explanation(function=function, expected=expected, needs=needs, script=script)
+    return Explanation(
+        function=function,
+        expected=expected,
+        needs=needs,
+        script=script,
+        replay=functools.partial(observe, parts, story),
+    )
 
 
 def _needs(story: Sequence[Operation]) -> Iterator[str]:

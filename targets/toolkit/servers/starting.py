@@ -102,7 +102,7 @@ def complete(
         raise explained(tree, settings, _output([tree.log], [begin]))
 
 
-def _last_words(output: str) -> str:
+def last_words(output: str) -> str:
     """Return the exception of the last Python traceback, or else the last lines, as one line."""
     if exceptions := _EXCEPTION.findall(output):
         return " ".join(exceptions[-1].split())[:SHOWN_CHARACTERS]
@@ -161,7 +161,7 @@ def _is_taken(logs: Sequence[Log], begins: Sequence[int]) -> bool:
 def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotStarted:
     """Return the cause and the fix for a command that has ended or has not become ready."""
     code = tree.exit_code()
-    last = _last_words(output)
+    last = last_words(output)
     if tree.is_too_big:
         return NotStarted(f"it used more than {settings.memory_mib} MiB", "raise memory_mib")
     if code == 0 and tree.members():

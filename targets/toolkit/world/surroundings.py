@@ -49,18 +49,25 @@ class Clock(Protocol):
         """Return seconds that never decrease."""
 
 
-class _Simulation(NamedTuple):
+class Simulation(NamedTuple):
+    """The surroundings of one test case."""
+
     clock: Clock
     entropy: random.Random
     sleep: Callable[[float], bool] | None
     """The function that lets virtual time pass, and returns whether it has done so."""
 
 
-_simulations: Final[list[_Simulation]] = []
+_simulations: Final[list[Simulation]] = []
 """The simulations that have begun. The last one applies."""
 
 
-def _simulation_of(caller: types.FrameType) -> _Simulation | None:
+def current() -> Simulation | None:
+    """Return the simulation that applies now, if there is one."""
+    return _simulations[-1] if _simulations else None
+
+
+def _simulation_of(caller: types.FrameType) -> Simulation | None:
     if not _simulations or f"{caller.f_globals.get('__name__')}.".startswith(_REAL_CALLERS):
         return None
     return _simulations[-1]
@@ -90,7 +97,7 @@ def _broken_down(real: Callable[[float], object]) -> Callable[..., object]:
 
 
 def _sleeping(real: Callable[[float], object]) -> Callable[..., None]:
-    def sleep(now: _Simulation, seconds: float) -> None:
+    def sleep(now: Simulation, seconds: float) -> None:
         if now.sleep is None or not now.sleep(seconds):
             real(seconds)
 
@@ -208,7 +215,7 @@ def simulated(
     `time.sleep` takes real time, unless `sleep` returns True for it.
     """
     _replacements()
-    state, simulation = random.getstate(), _Simulation(clock, random.Random(seed), sleep)
+    state, simulation = random.getstate(), Simulation(clock, random.Random(seed), sleep)
     random.seed(seed)
     _simulations.append(simulation)
     try:

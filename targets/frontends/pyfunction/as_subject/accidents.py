@@ -9,6 +9,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.calls import Call, Ending
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 
 _UNRELATED_TO_ARGUMENTS: Final = re.compile(r"NoneType|positional argument|keyword argument")
 """The messages of a TypeError that another type of argument would not have prevented."""
@@ -17,6 +18,8 @@ _PLAIN_TYPES: Final = re.compile(r"\b(?:str|bytes|int|float|list|dict|set|tuple)
 
 def is_inside(code: Code, error: BaseException) -> bool:
     """Return whether an exception has passed through the user's code."""
+    if isinstance(error, ProgramCrash):
+        return True
     frames = traceback.walk_tb(error.__traceback__)
     return any(code.is_own(frame.f_globals.get("__name__")) for frame, _ in frames)
 
@@ -39,6 +42,8 @@ def is_accident(code: Code, call: Call) -> bool:
     error = call.value
     if call.ending is not Ending.EXCEPTION or not isinstance(error, Exception):
         return False
+    if isinstance(error, ProgramCrash):  # a program gets only arguments of the right types
+        return True
     # The surroundings cause these: a missing package or file, or a connection that was blocked.
     if isinstance(error, ImportError | OSError) or not is_inside(code, error):
         return False

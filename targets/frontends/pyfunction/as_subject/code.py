@@ -7,7 +7,7 @@ import linecache
 import pkgutil
 import re
 import tracemalloc
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
@@ -163,6 +163,16 @@ class Code:
             if inspect.isbuiltin(called) and self.is_own(called.__module__):
                 return True
         return False
+
+    def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
+        """Return the sentences that end the message about code which fits none of the shapes."""
+        return (
+            f"The target takes {'; or '.join(shapes)}. For any other shape, `fuzz new {target}` "
+            "writes an adapter"
+        )
+
+    def end_samples(self) -> None:
+        """Raise FarmError if the samples have shown that the code cannot be called at all."""
 
     def is_own(self, module: object) -> bool:
         """Return whether the module with this name is under test."""

@@ -23,6 +23,7 @@ from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import contracts, features, injection
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
+from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.targets.toolkit.references import load
 
 _NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
@@ -39,6 +40,8 @@ _METHODS: Final = "methods"
 def describe(subject: Subject, argument: str) -> Subject:
     """Complete a target's `code` subject. Raise FarmError for a wrong name or declaration."""
     text, options = user_code.split_options(argument)
+    if entry_of_program := default_subjects.program_named(subject.of_target, text):
+        return _of_program(subject, entry_of_program, options)
     folders = options.pop(naming.FOLDER, [])
     name = naming.located(names.required(text), folders, may_be_target=False)
     declared, entry = _declarations(subject.of_target, name, options)
@@ -73,8 +76,49 @@ def describe(subject: Subject, argument: str) -> Subject:
     )
 
 
+def _of_program(
+    subject: Subject, entry: default_subjects.Entry, options: Mapping[str, Sequence[str]]
+) -> Subject:
+    program, target = entry.program, subject.of_target
+    assert program is not None, "the caller has checked that"
+    assert subject.interfaces is not None, "each target that takes code takes a program"
+    name = names.required(program.subject)
+    declared, settings = _declarations(target, name, options, is_program=True)
+    offered = (
+        [interface.name for interface in load(subject.interfaces)] if program.operation else []
+    )
+    if program.operation and program.operation not in offered:
+        raise FarmError(
+            f"{entry.where}: there is no operation {program.operation!r}: "
+            f"choose from {', '.join(offered)}"
+        )
+    for key in features.only_for_python(declared):
+        if getattr(declared, key.replace("-", "_")):
+            raise FarmError(f"{entry.where}: only Python code can be tested for {key}: remove it")
+    facts = Described(
+        project=program.name,
+        settings={
+            **settings,
+            "module": name.module,
+            "qualname": name.qualname,
+            "declarations": features.declarations(declared),
+            program_settings.SETTING: program.to_record(),
+            program_settings.INTERFACES: subject.interfaces,
+        },
+        limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
+    )
+    return dataclasses.replace(
+        subject,
+        summary=f"the target {target} on the program {program.name}",
+        describe=None,
+        described=facts,
+        by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
+        without_checks=tuple(features.only_for_python(declared)),
+    )
+
+
 def _declarations(
-    target: str, name: Name, options: Mapping[str, Sequence[str]]
+    target: str, name: Name, options: Mapping[str, Sequence[str]], *, is_program: bool = False
 ) -> tuple[Any, dict[str, Any]]:
     """Return the features, and the settings for the contract and the allowed errors.
 
@@ -83,10 +127,11 @@ def _declarations(
     kind = load(f"fuzzfarm.targets.{target}.interface:Features")
     traits = tuple(load(f"fuzzfarm.targets.{target}.interface:Trait"))
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
-    common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
+    errors = () if is_program else _ERRORS  # a program's reply states what is a rejection
+    common += ((key, tuple[str, ...], features.feature(())) for key in errors)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
     operations = getattr(sys.modules[kind.__module__], "OPERATIONS", ())
-    if operations:
+    if operations and not is_program:
         common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
     entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)
     table: dict[str, Any] = {}
@@ -109,7 +154,7 @@ def _declarations(
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
     settings: dict[str, Any] = {}
-    for key in _ERRORS:
+    for key in errors:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
     if methods := values.pop(_METHODS, None):

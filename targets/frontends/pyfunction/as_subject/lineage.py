@@ -15,7 +15,7 @@ import tomllib
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
-from fuzzfarm.targets.discovery.default_subjects import FOLDER
+from fuzzfarm.targets.discovery.default_subjects import FOLDER, subject_in
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.support import renames, user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -109,8 +109,8 @@ def configured(target: str, revision: str = "") -> tuple[CodeName, ...]:
         return ()  # a commit may have any mistake, and selecting reports today's
     names = []
     for entry in value if isinstance(value, list) else [value]:
-        code = entry.get("code") if isinstance(entry, dict) else entry
-        if isinstance(code, str) and ":" in code and "://" not in code:
+        code = subject_in(entry, file.parent)
+        if code is not None and ":" in code and "://" not in code:
             name = CodeName.parse(code)
             if name.module.endswith(".py") and not locating.find(name.module, [str(file.parent)]):
                 name = _in_file(file.parent / name.module, name.qualname)

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, contracts
 from fuzzfarm.targets.toolkit.calls import Call, Ending
@@ -146,8 +147,7 @@ class Sampler:
         # Each worker reports this, and only equal messages are merged.
         return FarmError(
             f"{self.code.name} {verdict} the target {target}: {calls.without_addresses(cause)}. "
-            f"The target takes {'; or '.join(shapes)}. For any other shape, `fuzz new {target}` "
-            "writes an adapter"
+            + self.code.advice_on_shapes(target, shapes)
         )
 
     def _of_owed_shape(self) -> list[_Attempt]:
@@ -210,7 +210,7 @@ def _broken(summary: str, detail: str, sample: str) -> BrokenSampleError:
 
 
 def adapter(
-    target: str, shapes: Sequence[str], load: Callable[[Settings], Code] = Code
+    target: str, shapes: Sequence[str], load: Callable[[Settings], Code] = code_of
 ) -> Callable[[Callable[[Sampler], T]], Callable[[Settings], T]]:
     """Return a decorator that makes a target's adapter from a function that takes the samples.
 
@@ -229,6 +229,7 @@ def adapter(
                 raise
             finally:
                 contracts.announce(sampler.contract)
+                sampler.code.end_samples()
 
         return adapt
 

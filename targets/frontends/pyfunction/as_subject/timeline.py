@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.thread_timers import ThreadTimers
@@ -212,6 +213,6 @@ def _scratch(_process: int) -> pathlib.Path:
 def imported(record: Mapping[str, Any]) -> Code:
     """Import the user's code so that it reads a virtual clock, even one that it binds at once."""
     surroundings.install()
-    code = Code(record)
+    code = code_of(record)
     surroundings.install(code.modules)
     return code

@@ -1,0 +1,152 @@
+"""Shows the failure of a program as the calls that it has received, in its own language."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import shlex
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.failures.demonstration import Demonstration
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.program_reports import failure_of_crash
+from fuzzfarm.harness.workers.convincing_examples import in_words
+from fuzzfarm.harness.workers.demonstrating import running, sources
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Reduction
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode, code_of
+from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.program import outcomes, sessions
+from fuzzfarm.targets.toolkit.program.operations import CLOSE
+from fuzzfarm.targets.toolkit.program.outcomes import Cause, Exchange, ProgramCrash
+from fuzzfarm.targets.toolkit.program.wire import Status
+from fuzzfarm.targets.toolkit.scripts import Script, Step
+
+MOST_STEPS: Final = 60
+"""The number of statements beyond which a session is no short form."""
+MOST_RESTARTS: Final = 40
+"""The number of runs in which the calls before a crash are reduced."""
+SITE: Final = "/tmp/site"
+"""The name that a finding gives to the scratch folder of its calls."""
+
+
+def stages(
+    assessment: Demonstration, explainer: Explainer, failed: FailedCase, settings: Mapping[str, Any]
+) -> Iterator[Callable[[], Demonstration]]:
+    """Yield functions that return ever better demonstrations."""
+    crash = failed.error
+    if not isinstance(crash, ProgramCrash):
+        yield lambda: _Writer(settings).of_answer(assessment, explainer.explain(failed), failed)
+        return
+    yield lambda: _Writer(settings).of_crash(assessment, crash.exchanges)
+    if crash.cause is Cause.DIED and len(crash.exchanges) > 2:
+        yield lambda: _Writer(settings).of_reduced_crash(assessment, crash)
+
+
+class _Writer:
+    """The writer of the calls to one program."""
+
+    def __init__(self, settings: Mapping[str, Any]) -> None:
+        code = code_of(settings)
+        assert isinstance(code, ProgramCode), "the caller has checked that"
+        self._code = code
+
+    def of_crash(self, assessment: Demonstration, exchanges: Sequence[Exchange]) -> Demonstration:
+        """Return the demonstration whose last call has had no reply."""
+        found = self._with_session(assessment, self._steps(exchanges))
+        return dataclasses.replace(found, expected="a result, or a rejection", is_rejection=True)
+
+    def of_reduced_crash(self, assessment: Demonstration, crash: ProgramCrash) -> Demonstration:
+        """Return that demonstration without the earlier calls that the crash does not need."""
+        wanted = fingerprint(failure_of_crash(crash), ())
+        creation, *requests = (exchange.request for exchange in crash.exchanges)
+        exchanges = crash.exchanges
+
+        def replay(chosen: Sequence[int]) -> Sequence[int] | None:
+            nonlocal exchanges
+            try:
+                self._code.program.replay([creation, *(requests[index] for index in chosen)])
+            except ProgramCrash as again:
+                if fingerprint(failure_of_crash(again), ()) == wanted:
+                    exchanges = again.exchanges
+                    return chosen[: len(exchanges) - 1]
+            return None
+
+        Reduction(range(len(requests)), replay, lambda _: 1, MOST_RESTARTS).run(lambda _: ())
+        return self.of_crash(assessment, exchanges)
+
+    def of_answer(
+        self, assessment: Demonstration, explanation: Explanation | None, failed: FailedCase
+    ) -> Demonstration:
+        """Return the demonstration of a wrong answer, which the target has explained in Python."""
+        if explanation is None:
+            return assessment
+        found, script = in_words(assessment, explanation, failed), explanation.script
+        if explanation.replay is not None:
+            with outcomes.recording() as made:
+                explanation.replay()
+            while made and made[-1].request.operation.endswith(f".{CLOSE}"):
+                made.pop()
+            return self._with_calls(found, made)
+        if script is None:
+            return self._with_session(found, [])
+        if script.is_recorded:
+            return self._with_session(found, [*self._of_simulation(script)])
+        if running.fails(sources.test_of(script)):
+            with outcomes.recording() as made:
+                folder, files = running.folder_after(sources.session_of(script), _set_up_of)
+            return self._with_calls(found, made, folder, files)
+        if explanation.alternative is not None:
+            return self.of_answer(assessment, explanation.alternative, failed)
+        return self._with_session(found, [])
+
+    def _of_simulation(self, script: Script) -> Iterator[Step]:
+        """Yield the steps of a cluster as comments. Each stands for hundreds of calls."""
+        for code, outcome in script.session[1:]:
+            yield Step(f"{sessions.COMMENT}{code}" + (f" gives {outcome}" if outcome else ""))
+
+    def _with_calls(
+        self,
+        found: Demonstration,
+        made: Sequence[Exchange],
+        folder: str = "",
+        files: Sequence[str] = (),
+    ) -> Demonstration:
+        steps = [*(Step(sessions.COMMENT + line) for line in files), *self._steps(made)]
+        if folder:
+            steps = [Step(*(text.replace(folder, SITE) for text in step)) for step in steps]
+        last = made[-1].reply if made else None
+        is_rejection = last is not None and last.status is Status.REJECT
+        found = dataclasses.replace(found, is_rejection=is_rejection)
+        return self._with_session(found, steps if made else [])
+
+    def _steps(self, made: Sequence[Exchange]) -> list[Step]:
+        if len(made) > MOST_STEPS:
+            return []
+        return sessions.steps(self._code.language, self._code.interface, made)
+
+    def _with_session(self, found: Demonstration, steps: Sequence[Step]) -> Demonstration:
+        if sum(len(step.code) for step in steps) > sources.MOST_SOURCE:
+            steps = []
+        return dataclasses.replace(
+            found,
+            function=self._code.name.qualname,
+            language=self._code.program.greeting.language,
+            session=tuple(steps),
+        )
+
+
+def _set_up_of(folder: pathlib.Path) -> tuple[str, list[str]]:
+    """Return the path of a folder, and the shell commands that make its content."""
+    folders, files, links = [], [], []
+    for path in sorted(folder.rglob("*")):
+        if path.is_symlink():
+            links.append(shlex.join(["ln", "-s", os.readlink(path), str(path)]))  # noqa: PTH115
+        elif path.is_dir():
+            folders.append(str(path))
+        else:
+            files.append(str(path))
+    commands = [shlex.join(["mkdir", "-p", *folders])] if folders else []
+    commands += [shlex.join(["touch", *files])] if files else []
+    return str(folder), [f"$ {command}" for command in (*commands, *links)]

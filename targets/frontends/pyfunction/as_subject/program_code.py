@@ -1,0 +1,94 @@
+"""The user's program in a worker, which the adapters of all targets take for Python code."""
+
+from __future__ import annotations
+
+import sys
+import types
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from fuzzfarm.targets.frontends.pyfunction import rejections
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.program import calling, languages, settings
+from fuzzfarm.targets.toolkit.program.operations import Interface
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramError, Rejected
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
+from fuzzfarm.targets.toolkit.program.stand_ins import Remote
+from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.remarks import Rejection
+
+
+class ProgramCode(Code):
+    """The stand-in for one function or kind of object of a program."""
+
+    def __init__(self, record: Mapping[str, Any], program: ProgramSettings) -> None:
+        """Start the program. Raise FarmError if it fails to, or offers the target nothing."""
+        self.program = calling.shared(program)
+        listed = self.program.greeting.operations
+        self.interface = _interface(program, load(record[settings.INTERFACES]), listed)
+        self.language = languages.named(self.program.greeting.language)
+        self.name = Name(settings.MODULE, f"{program.name}.{self.interface.name}")
+        self.function = Remote.of(self.program, self.interface).stand_in
+        self.contract = Contract.of(record)
+        self.owner, self.methods = None, {}
+        self.modules = self.allow = self.only_allow = ()
+        # The scripts of findings import the code, and running them yields the calls to show.
+        module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)
+        setattr(module, program.name, types.SimpleNamespace(**{self.interface.name: self.function}))
+        resource.every = resource.NEVER  # only the stand-in would be measured
+
+    def rejection(self, error: Exception) -> Rejection | None:
+        """Return the rejection that an exception amounts to. The program's reply states that."""
+        if not isinstance(error, Rejected):
+            return None
+        return Rejection(Rejected.__name__, "", rejections.OWN, rejections.brief_message(error))
+
+    def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
+        """Return the task of a function, or else the page that lists those of all methods."""
+        del target, shapes
+        if self.interface.is_object:
+            return f"See the operations of a {self.interface.name} in {languages.PAGE}"
+        return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
+
+    def end_samples(self) -> None:
+        """Raise ProgramError if a sample has met a breach of the protocol, which it hides."""
+        if self.program.mistake is not None:
+            raise ProgramError(str(self.program.mistake))
+
+
+def code_of(record: Mapping[str, Any]) -> Code:
+    """Return the code that the settings of a subject describe, in Python or in a program."""
+    program = settings.in_record(record)
+    return Code(record) if program is None else ProgramCode(record, program)
+
+
+def _interface(
+    program: ProgramSettings, interfaces: Sequence[Interface], listed: frozenset[str]
+) -> Interface:
+    """Return the interface to test. Raise ProgramError unless exactly one is meant, and listed."""
+    wanted = [each for each in interfaces if program.operation in ("", each.name)]
+    offered = [each for each in wanted if any(one.name in listed for one in each.operations)]
+    if not offered:
+        needed = " or ".join(each.operations[0].name for each in wanted)
+        raise ProgramError(
+            f"{program.subject} lists {', '.join(sorted(listed)) or 'no operation'}, but this "
+            f"target needs {needed}: see {languages.PAGE}"
+        )
+    first, *others = offered
+    if others:
+        raise ProgramError(
+            f"{program.subject} offers {' and '.join(each.name for each in offered)}: give each "
+            f'one an entry with a key such as operation = "{first.name}"'
+        )
+    known = [operation.name for operation in first.operations]
+    for name in sorted(listed):
+        if name.startswith(f"{first.name}.") and name not in known:
+            raise ProgramError(
+                f"{program.subject} lists the unknown operation {name}: use {', '.join(known)}"
+            )
+    if missing := first.missing(listed):
+        raise ProgramError(f"{program.subject} does not list {' or '.join(missing)}: add that")
+    return first

@@ -1,0 +1,203 @@
+"""Calls the user's program, and restarts it after a crash."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.toolkit.program import languages, outcomes, wire
+from fuzzfarm.targets.toolkit.program.connection import Connection
+from fuzzfarm.targets.toolkit.program.outcomes import (
+    Cause,
+    Exchange,
+    ProgramCrash,
+    ProgramError,
+    Rejected,
+)
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
+from fuzzfarm.targets.toolkit.program.wire import Reply, Request, Status
+from fuzzfarm.targets.toolkit.world import surroundings
+
+SECONDS_PER_MIB: Final = 1.0
+"""The further time for a long request. A build without optimization is slow even to decode it."""
+EARLY_S: Final = 0.2
+EARLY_FACTOR: Final = 10
+"""After a hang, a call is stopped at `EARLY_S`, or at this many times the slowest one so far."""
+SAMPLES_S: Final = (0.04, 0.06, 0.08, 0.1)
+"""The times at which further runs of a hang are stopped, to find the function that never ends."""
+WEIGHING_INTERVAL: Final = 256
+"""The number of calls between two looks at the memory that earlier calls have left in use."""
+
+
+class Program:
+    """The user's program. It starts at the first call, and each fork gets one of its own."""
+
+    def __init__(self, settings: ProgramSettings) -> None:
+        self.settings = settings
+        self.starts = 0
+        """The number of starts so far. An object does not outlive the run that has made it."""
+        self.mistake: ProgramError | None = None
+        """The first breach of the protocol, after which the program gets no further call."""
+        self._connection: Connection | None = None
+        self._greeting: wire.Greeting | None = None
+        self._hangs: list[Sequence[str]] = []
+        self._slowest_s = 0.0
+        self._unweighed = 0
+        self._latest_ms = 0
+        self._simulation: object = None
+
+    @property
+    def greeting(self) -> wire.Greeting:
+        """The program's language and operations. Raise FarmError if it does not start."""
+        if self._greeting is None:
+            self._greeting = self._running().greeting
+        return self._greeting
+
+    def close(self) -> None:
+        """End the program and its guardian."""
+        connection, self._connection = self._connection, None
+        if connection is not None and connection.owner == os.getpid():
+            connection.close()
+
+    def is_running(self, start: int) -> bool:
+        """Return whether the run with this value of `starts` is still going on."""
+        connection = self._connection
+        if connection is None or connection.owner != os.getpid():
+            return False
+        return start == self.starts and connection.pid != 0
+
+    def prepare(self, time_ms: int, *, has_objects: bool) -> None:
+        """Start the program, or start it again if it is unfit for a new object or function call."""
+        connection = self._running()
+        simulation = surroundings.current()
+        is_new_case = simulation is not self._simulation
+        self._simulation = simulation
+        if connection.greeting.is_forward_only and is_new_case and time_ms < self._latest_ms:
+            connection.stop()
+        elif self._unweighed >= WEIGHING_INTERVAL and not has_objects:
+            # A leak, often in the glue, would otherwise be blamed on some innocent call.
+            self._unweighed = 0
+            if procfs.resident_bytes(connection.pid) > self.settings.memory_mib << 18:
+                connection.stop()
+        self._running()
+
+    def call(self, request: Request, earlier: list[Exchange] | None = None) -> object:
+        """Return the result of a call, and append the call to the `earlier` ones of its object.
+
+        Raise Rejected, ProgramCrash or ProgramError.
+        """
+        try:
+            line = request.line()
+        except UnicodeEncodeError:
+            raise Rejected("the text is no valid Unicode") from None
+        history = [] if earlier is None else earlier
+        self._unweighed += 1
+        self._latest_ms = request.time_ms
+        extra_s = SECONDS_PER_MIB * len(line) / (1 << 20)
+        try:
+            reply = self._exchange(request, line, self._limit_s() + extra_s)
+        except ProgramCrash as crash:
+            crash.exchanges = [*history, _recorded(Exchange(request, None))]
+            if crash.cause is Cause.HANG:
+                self._examine(crash, extra_s)
+            raise
+        history.append(_recorded(Exchange(request, reply)))
+        if reply.status is Status.REJECT:
+            raise Rejected(reply.value)
+        return reply.value
+
+    def replay(self, requests: Sequence[Request]) -> list[Exchange]:
+        """Send requests to a new run of the program. Raise ProgramCrash if one has no reply."""
+        self._running().stop()
+        done: list[Exchange] = []
+        for request in requests:
+            try:
+                self.call(request, done)
+            except Rejected:
+                continue
+        return done
+
+    def _limit_s(self) -> float:
+        """Return the time limit of a call. Waiting for each repeat of a hang would end a search."""
+        if not self._hangs:
+            return self.settings.call_seconds
+        return min(max(EARLY_S, EARLY_FACTOR * self._slowest_s), self.settings.call_seconds)
+
+    def _examine(self, hang: ProgramCrash, extra_s: float) -> None:
+        """Add further stacks to the first hang. One alone may end in any function of the loop."""
+        if self._hangs:
+            hang.earlier_hangs = self._hangs
+            return
+        *earlier, last = (exchange.request for exchange in hang.exchanges)
+        for limit_s in SAMPLES_S:
+            try:
+                for request in earlier:
+                    self._exchange(request, request.line(), self.settings.call_seconds)
+                self._exchange(last, last.line(), limit_s + extra_s)
+            except ProgramCrash as again:
+                if again.cause is Cause.HANG:
+                    hang.outputs.append(again.outputs[0])
+            else:  # it depends on more than these calls
+                self._running().stop()
+                break
+        self._hangs.append(hang.outputs)
+
+    def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
+        connection = self._running()
+        try:
+            reply = wire.reply_in(connection.exchange(line, limit_s))
+        except wire.MalformedError as error:
+            connection.stop()
+            reason = f"its reply to {request.operation} {error}: see {languages.PAGE}"
+            raise self._mistaken(f"breaks the protocol: {reason}") from None
+        except BaseException:  # a late reply would be taken for that of the next call
+            connection.stop()
+            raise
+        if reply.status is Status.ERROR:
+            reason = " ".join(str(reply.value).split())[:200]
+            raise self._mistaken(f"cannot answer {request.operation}: {reason}")
+        self._slowest_s = max(self._slowest_s, connection.used_s)
+        return reply
+
+    def _mistaken(self, reason: str) -> ProgramError:
+        self.mistake = ProgramError(f"{self.settings.subject} {reason}")
+        return self.mistake
+
+    def _running(self) -> Connection:
+        if self.mistake is not None:
+            raise ProgramError(str(self.mistake))
+        connection = self._connection
+        if connection is None or connection.owner != os.getpid():
+            if self.settings.build_failure:
+                raise MissingError(self.settings.build_failure)
+            connection = self._connection = Connection(self.settings)
+        if not connection.pid:
+            connection.start()
+            self.starts += 1
+            self._latest_ms = self._unweighed = 0
+        return connection
+
+
+_programs: Final[dict[ProgramSettings, Program]] = {}
+
+
+def shared(settings: ProgramSettings) -> Program:
+    """Return the one program for these settings. Each check and each trial adapts it anew."""
+    if settings not in _programs:
+        _programs[settings] = Program(settings)
+    return _programs[settings]
+
+
+def close_all() -> None:
+    """End the programs of this process, which starts them again when it needs them."""
+    for program in _programs.values():
+        program.close()
+
+
+def _recorded(exchange: Exchange) -> Exchange:
+    if outcomes.recordings:
+        outcomes.recordings[-1].append(exchange)
+    return exchange

@@ -1,0 +1,280 @@
+"""Starts the user's program, exchanges lines with it, and stops a call that exceeds a limit."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import select
+import signal
+import time
+from typing import Final
+
+from fuzzfarm.targets.support import deadlines, temporary_folders
+from fuzzfarm.targets.support.platform import guardian, procfs
+from fuzzfarm.targets.support.processes import waits
+from fuzzfarm.targets.support.processes.tree import ProcessTree
+from fuzzfarm.targets.toolkit.program import languages, wire
+from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash, ProgramError
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
+from fuzzfarm.targets.toolkit.servers import failures, reports, starting
+from fuzzfarm.targets.toolkit.servers.coverage import starts
+from fuzzfarm.targets.toolkit.servers.coverage.interface import coverage_for
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Undecided, disturbed
+
+START_S: Final = 30.0
+"""The time that the program may compute or sleep before its first line."""
+LOOK_MS: Final = 20
+"""The time between two looks at a program that has not replied yet."""
+STACK_S: Final = deadlines.scaled(20.0)
+"""The time for printing a stack, which takes a symbolizer seconds on a large program."""
+IDLE_S: Final = 0.3
+"""The time after which a program that sleeps is not going to print its stack, or to exit."""
+_CHUNK_BYTES: Final = 1 << 16
+_OPTIONS: Final = {
+    # Freed memory in quarantine would count towards the limit.
+    "ASAN_OPTIONS": "quarantine_size_mb=32:max_allocation_size_mb={memory_mib}",
+    # A report has to end the program, because its output is read only then.
+    "UBSAN_OPTIONS": "halt_on_error=1",
+    "TSAN_OPTIONS": "halt_on_error=1",
+    "GORACE": "halt_on_error=1",
+    # No signal handler in JavaScript could run during an endless loop.
+    "NODE_OPTIONS": "--trace-sigint --stack-trace-limit=50",
+}
+_VARIABLES: Final = {
+    "RUST_BACKTRACE": "1",
+    "RUST_LIB_BACKTRACE": "0",  # an error type such as anyhow's would take one for each rejection
+    "GOMAXPROCS": "1",  # each job has one core
+    "TZ": "UTC",
+}
+
+
+class Connection:
+    """The program of one process. It can be started again and again."""
+
+    def __init__(self, settings: ProgramSettings) -> None:
+        self.owner = os.getpid()
+        self._settings = settings
+        self._folder = temporary_folders.own_folder("fuzzfarm-program-")
+        self._tree = ProcessTree([str(self._folder)])
+        self._coverage = coverage_for(settings.command, self._folder)
+        self._requests = self._replies = -1
+        self._events = select.poll()
+        self._log_start = 0
+        self.pid = 0
+        """The process that answers, which may be the descendant of a wrapper. 0 if none runs."""
+        self.greeting = wire.Greeting("", frozenset(), is_forward_only=False)
+        self.used_s = 0.0
+        """The time that the last call has taken, apart from its first `LOOK_MS`."""
+
+    def start(self) -> None:
+        """Start the program and read its first line. Raise ProgramError if that fails."""
+        self.stop()
+        self._open_pipes()
+        try:
+            self._spawn()
+            self.greeting = wire.greeting_in(self.exchange(b"", START_S))
+        except starting.NotStarted as problem:
+            raise self._not_started(f"{problem.cause}: {problem.fix}") from None
+        except ProgramCrash as crash:
+            raise self._not_started(_why_silent(crash)) from None
+        except wire.MalformedError as error:
+            raise self._not_started(f"its first line {error}: see {languages.PAGE}") from None
+        self.pid = self._answering()
+        if self._coverage is not None:
+            self._coverage.attach(self.pid)
+            if self._coverage.kind:
+                starts.announce(self._settings.subject, self._coverage)
+
+    def stop(self) -> None:
+        """Kill the program and all of its descendants, if it runs."""
+        if self._replies < 0:
+            return
+        starts.forget(self._settings.subject)
+        self._tree.kill()
+        os.close(self._requests)
+        os.close(self._replies)
+        self._requests, self._replies, self.pid = -1, -1, 0
+
+    def close(self) -> None:
+        """Stop the program, and release the process that guards it."""
+        self.stop()
+        self._tree.close()
+
+    def exchange(self, request: bytes, limit_s: float) -> bytes:
+        """Send a line, and return the line that answers it.
+
+        Raise ProgramCrash, MalformedError or Undecided. The caller then has to stop the program.
+        """
+        self._log_start, self.used_s = self._tree.log.size(), 0.0
+        watch = _Watch(self._tree)
+        unsent = self._send(memoryview(request))
+        chunks: list[bytes] = []
+        size = 0
+        while not chunks or b"\n" not in chunks[-1]:
+            ready = dict(self._events.poll(LOOK_MS))
+            if self._requests in ready:
+                unsent = self._send(unsent)
+            if self._replies in ready:
+                chunks.append(os.read(self._replies, _CHUNK_BYTES))
+                size += len(chunks[-1])
+                if not chunks[-1]:
+                    raise self._death()
+                if size > wire.MOST_REPLY_BYTES:
+                    raise wire.MalformedError(f"has more than {wire.MOST_REPLY_BYTES >> 20} MiB")
+            if not ready or watch.is_due():
+                self._look(watch, limit_s)
+        line, _, rest = b"".join(chunks).partition(b"\n")
+        if rest or unsent:
+            raise wire.MalformedError("has more lines than one for each request")
+        return line
+
+    def _open_pipes(self) -> None:
+        # New pipes have no data of an earlier run.
+        for path in (self._folder / "requests", self._folder / "replies"):
+            path.unlink(missing_ok=True)
+            os.mkfifo(path, 0o600)
+        # With both ends open here, neither opening nor writing depends on the program.
+        self._requests = os.open(self._folder / "requests", os.O_RDWR | os.O_NONBLOCK)
+        self._replies = os.open(self._folder / "replies", os.O_RDONLY | os.O_NONBLOCK)
+        self._events = select.poll()
+        self._events.register(self._replies, select.POLLIN)
+
+    def _spawn(self) -> None:
+        settings = self._settings
+        variables = {
+            **_VARIABLES,
+            **(self._coverage.variables() if self._coverage else {}),
+            wire.REQUESTS: str(self._folder / "requests"),
+            wire.REPLIES: str(self._folder / "replies"),
+        }
+        for name, options in _OPTIONS.items():
+            ours = options.format(memory_mib=settings.memory_mib)
+            variables[name] = f"{ours} {os.environ.get(name, '')}".strip()
+        if self._tree.is_closed:
+            self._tree = ProcessTree([str(self._folder)])
+        command = starting.command_line(settings.command, {"project": settings.project})
+        # The guardian's limit is only a safeguard, because it leaves no time to print a stack.
+        as_server = ServerSettings(
+            settings.name, project=settings.project, memory_mib=4 * settings.memory_mib
+        )
+        starting.spawn(self._tree, as_server, (command, variables), stdout=os.devnull)
+
+    def _send(self, data: memoryview) -> memoryview:
+        """Write as much as the pipe takes, and return the rest."""
+        if not data:
+            return data
+        with contextlib.suppress(BlockingIOError):
+            data = data[os.write(self._requests, data) :]
+        self._events.register(self._requests, select.POLLOUT if data else 0)
+        return data
+
+    def _look(self, watch: _Watch, limit_s: float) -> None:
+        """Raise the outcome of a call that is not going to end well."""
+        if self._tree.exit_code() is not None:
+            if not _has_data(self._replies):
+                raise self._death()
+            return
+        self.used_s = watch.look()
+        if watch.resident_bytes > self._settings.memory_mib << 20:
+            raise ProgramCrash(Cause.MEMORY, self._stack())
+        if self.used_s >= limit_s:
+            raise ProgramCrash(Cause.HANG, self._stack())
+
+    def _death(self) -> Exception:
+        self._await_exit()
+        code, output = self._tree.exit_code(), self._output()
+        if self._tree.is_too_big:
+            return ProgramCrash(Cause.MEMORY, output)
+        if code is None:
+            return wire.MalformedError("has not come, because the program has closed its pipe")
+        if self.pid != self._tree.pid:  # a shell adds 128 to a signal, or only prints its name
+            code = 128 - code if code - 128 in signal.valid_signals() else code
+            code = -reports.signal_of_child(output) or code
+        verdict = failures.of_exit(code, output)
+        if isinstance(verdict, Undecided):
+            return verdict
+        return ProgramCrash(Cause.DIED, output, code)
+
+    def _stack(self) -> str:
+        """Make the program print its stack as it ends, and return its output."""
+        if self.pid:
+            guardian.send([self.pid], languages.named(self.greeting.language).stack_signal)
+            self._await_exit()
+        return self._output()
+
+    def _await_exit(self) -> None:
+        active_s = 0.0
+        for waited_s in waits.polls(STACK_S):
+            if self._tree.exit_code() is not None:
+                return
+            if not procfs.states(self._tree.members()).isdisjoint("RD"):
+                active_s = waited_s
+            elif waited_s > active_s + IDLE_S:
+                return
+
+    def _output(self) -> str:
+        return self._tree.log.since(self._log_start).decode(errors="replace").replace("\0", "")
+
+    def _answering(self) -> int:
+        """Return the process that has opened the pipes, which a wrapper such as npm has not."""
+        path = str(pathlib.Path(self._folder, "replies").resolve())
+        members = (pid for pid in self._tree.members() if path in procfs.open_files([pid]))
+        return next(members, self._tree.pid)
+
+    def _not_started(self, reason: str) -> ProgramError:
+        self.stop()
+        return ProgramError(f"{self._settings.subject} did not start: {reason}")
+
+
+class _Watch:
+    """The time and the memory of one call. Waiting for a busy CPU does not count."""
+
+    __slots__ = ("_asleep_s", "_first_cpu_s", "_looked_s", "_tree", "resident_bytes")
+
+    def __init__(self, tree: ProcessTree) -> None:
+        self._tree = tree
+        self._looked_s = time.monotonic()
+        self._first_cpu_s: float | None = None
+        self._asleep_s = 0.0
+        self.resident_bytes = 0
+
+    def is_due(self) -> bool:
+        """Return whether it is time for a look, although data keep coming."""
+        return time.monotonic() > self._looked_s + LOOK_MS / 1000
+
+    def look(self) -> float:
+        """Return the seconds for which the program has computed or slept since the first look."""
+        for listener in waits.listeners:
+            listener()
+        self._looked_s = time.monotonic()
+        members = self._tree.members()
+        stats, states = procfs.stats(members), procfs.states(members)
+        if "T" in states:
+            raise disturbed(FROZEN)
+        if states.isdisjoint("RD"):
+            self._asleep_s += LOOK_MS / 1000  # the clock would include the pauses of this worker
+        self.resident_bytes = max((stat.resident_bytes for stat in stats), default=0)
+        cpu_s = sum(stat.total_s for stat in stats)
+        if self._first_cpu_s is None:
+            self._first_cpu_s = cpu_s
+        return cpu_s - self._first_cpu_s + self._asleep_s
+
+
+def _has_data(descriptor: int) -> bool:
+    events = select.poll()
+    events.register(descriptor, select.POLLIN)
+    return any(mask & select.POLLIN for _, mask in events.poll(0))
+
+
+def _why_silent(crash: ProgramCrash) -> str:
+    """Return the cause and the fix for a program that has not listed its operations."""
+    advice = f"`fuzz new TARGET --language` writes the code that does, as in {languages.PAGE}"
+    if crash.cause is Cause.MEMORY:
+        return "it used too much memory: raise memory-mib"
+    if crash.cause is Cause.HANG:
+        return f"it had not listed its operations after {START_S:g} s: {advice}"
+    if last := starting.last_words(crash.outputs[0]):
+        return f"{last}: check that its command works in the project's folder"
+    return f"it ended with exit code {crash.code} before it had listed its operations: {advice}"

@@ -1,0 +1,63 @@
+"""The ways in which a call to a program ends without a result, and the record of each call."""
+
+from __future__ import annotations
+
+import contextlib
+import enum
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.program.wire import Reply, Request
+
+
+class Exchange(NamedTuple):
+    """A request with its reply, which is None if the program has crashed."""
+
+    request: Request
+    reply: Reply | None
+
+
+class Rejected(Exception):
+    """The program has rejected its input on purpose."""
+
+
+class ProgramError(FarmError):
+    """The program does not start, or breaks the protocol. No verdict on the code follows."""
+
+
+class Cause(enum.Enum):
+    """The reasons why a call has no reply."""
+
+    DIED = "the program died"
+    HANG = "the program hangs"
+    MEMORY = "the program exceeded its memory limit"
+
+
+class ProgramCrash(Exception):
+    """A call has no reply. The harness derives the crash ID from the stacks in `outputs`."""
+
+    def __init__(self, cause: Cause, output: str, code: int | None = None) -> None:
+        super().__init__(cause.value)
+        self.cause = cause
+        self.code = code
+        """The exit code of a program that has died, which is negative for a signal."""
+        self.outputs = [output]
+        """The program's stderr. A hang has that of several runs, each stopped at another moment."""
+        self.earlier_hangs: Sequence[Sequence[str]] = ()
+        """The `outputs` of the known hangs, if this call was stopped early because of them."""
+        self.exchanges: Sequence[Exchange] = ()
+        """The calls on the object up to this one, or only this one if it is no method."""
+
+
+recordings: Final[list[list[Exchange]]] = []
+
+
+@contextlib.contextmanager
+def recording() -> Iterator[list[Exchange]]:
+    """Yield a list that receives the calls to all programs within this context."""
+    recordings.append([])
+    try:
+        yield recordings[-1]
+    finally:
+        recordings.pop()

@@ -1,0 +1,129 @@
+"""The Python functions and classes that pass the calls of a target's checks on to a program."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import itertools
+import weakref
+from collections.abc import Callable
+from typing import Any, ClassVar, Final
+
+from fuzzfarm.targets.toolkit.program.calling import Program
+from fuzzfarm.targets.toolkit.program.operations import CLOSE, CONSTRUCTORS, OPEN, Interface
+from fuzzfarm.targets.toolkit.program.outcomes import Exchange, ProgramCrash
+from fuzzfarm.targets.toolkit.program.wire import Request
+from fuzzfarm.targets.toolkit.world import surroundings
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+
+PARSERS_TIME_MS: Final = 1_700_000_000_000
+"""The time of the requests of a target that has no virtual clock."""
+
+
+class Remote:
+    """The operations of one interface in one program."""
+
+    def __init__(self, program: Program, interface: Interface) -> None:
+        self.program = program
+        self.interface = interface
+        self.operations = {operation.method: operation for operation in interface.operations}
+        self.objects = weakref.WeakValueDictionary[int, RemoteObject]()
+        """The open objects by their numbers."""
+
+    @classmethod
+    def of(cls, program: Program, interface: Interface) -> Remote:
+        """Return the one instance for an interface, so that no two objects share a number."""
+        key = (program, interface.name)
+        if key not in _remotes:
+            _remotes[key] = cls(program, interface)
+        return _remotes[key]
+
+    def lists(self, method: str) -> bool:
+        """Return whether the program offers an operation."""
+        return self.operations[method].name in self.program.greeting.operations
+
+    def __call__(self, *arguments: object) -> Any:
+        """Call the function."""
+        (operation,) = self.interface.operations
+        request = Request(operation.name, _now_ms(), operation.checked(arguments))
+        self.program.prepare(request.time_ms, has_objects=False)
+        return self.program.call(request)
+
+    @functools.cached_property
+    def stand_in(self) -> Callable[..., object]:
+        """The function, or the class with only the methods that the program offers."""
+        declared = self.interface.stand_in
+        if isinstance(declared, type) and issubclass(declared, RemoteObject):
+            return type(self.interface.name.title(), (RemoteObject,), declared._members(self))
+
+        @functools.wraps(declared)
+        def function(*arguments: object, **keywords: object) -> object:
+            return declared(self, *arguments, **keywords)
+
+        _, *parameters = inspect.signature(declared).parameters.values()
+        vars(function)["__signature__"] = inspect.Signature(parameters)
+        return function
+
+
+_remotes: Final[dict[tuple[Program, str], Remote]] = {}
+
+
+class RemoteObject:
+    """An object in a program. A subclass has a method of the same name for each operation."""
+
+    _remote: ClassVar[Remote]
+
+    @classmethod
+    def _members(cls, remote: Remote) -> dict[str, object]:
+        """Return the attributes of the class for one program."""
+        unlisted = {method for method in remote.operations if not remote.lists(method)}
+        own = {name: member for name, member in vars(cls).items() if inspect.isfunction(member)}
+        unlisted.discard(CLOSE)  # it also frees the object's number
+        found: dict[str, object] = {name: own[name] for name in own.keys() - unlisted}
+        if OPEN in found:  # its parameter `folder` makes the target pass one
+            found["__init__"] = found.pop(OPEN)
+        return found | {"_remote": remote}
+
+    def _create(self, constructor: str, *arguments: object) -> None:
+        assert constructor in CONSTRUCTORS, "the glue stores only the results of those"
+        remote = self._remote
+        is_alive = (remote.program.is_running(other._start) for other in remote.objects.values())
+        remote.program.prepare(_now_ms(), has_objects=any(is_alive))
+        # Numbers are used again, so that a program needs no message about an abandoned object.
+        self._number = next(number for number in itertools.count() if number not in remote.objects)
+        self._start = remote.program.starts
+        self._exchanges: list[Exchange] = []
+        self._crash: ProgramCrash | None = None
+        self._call(constructor, *arguments)
+        remote.objects[self._number] = self
+
+    def _call(self, method: str, *arguments: object) -> Any:
+        remote = self._remote
+        operation = remote.operations[method]
+        request = Request(operation.name, _now_ms(), operation.checked(arguments), self._number)
+        if not remote.program.is_running(self._start):
+            raise self._crash or Undecided("calls on an object whose program has been restarted")
+        try:
+            return remote.program.call(request, self._exchanges)
+        except ProgramCrash as crash:
+            for other in remote.objects.values():
+                other._crash = other._crash or crash
+            raise
+
+    def _close(self) -> None:
+        remote = self._remote
+        if remote.objects.get(self._number) is not self:
+            return
+        del remote.objects[self._number]
+        if remote.lists(CLOSE) and remote.program.is_running(self._start):
+            self._call(CLOSE)
+
+
+def milliseconds(seconds: float) -> int:
+    """Return a time or a duration as it is sent. Raise TypeError if it is no number."""
+    return round(1000.0 * seconds)
+
+
+def _now_ms() -> int:
+    simulation = surroundings.current()
+    return PARSERS_TIME_MS if simulation is None else milliseconds(simulation.clock.time())
