@@ -38,7 +38,7 @@ def _failure(
         found = _of_hang(outputs, earlier)
     elif cause is Cause.MEMORY:
         frames = _stack_in(outputs[0])
-        found = in_loop(report.failure(report.PROGRAM, report.OUT_OF_MEMORY, "", frames))
+        found = blamed(report.failure(report.PROGRAM, report.OUT_OF_MEMORY, "", frames))
         # Each statement of a loop that fills the memory is as likely to be interrupted.
         culprit = found.culprit and dataclasses.replace(found.culprit, statement="")
         found = dataclasses.replace(found, culprit=culprit)

@@ -1,7 +1,7 @@
 """Builds a target in the checkout of one revision, and replays a crash there.
 
-`triage bisect` does so for a native target, a server, a cluster, a web application or a test suite.
-The gate does so for every target.
+`triage bisect` does so for a native target, a server, a program, a cluster, a web application or a
+test suite. The gate does so for every target.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
+from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -119,6 +120,8 @@ class Builder:
         if self.command and CommonSettings.of_subject(selected.subject).build_command:
             # `command` has replaced the revision's own.
             selected = build_settings.with_settings(selected, build="")
+        if selected.program is not None:
+            return selected if self.command else program_builds.prepare(selected, scratch)
         prepare = engine_of(selected.check).prepare
         return prepare(selected, scratch) if prepare else selected
 
@@ -197,10 +200,19 @@ def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -
         )
     if command:
         return dataclasses.replace(plain, command=command)
+    if selected.program is not None and selected.program.build:
+        if f"{root}/" in selected.program.build:  # it would build the working tree
+            raise NotBuildableError(
+                f"the build of {name} names {root}, which is the same for every revision",
+                "write that path as a relative one in pyproject.toml",
+            )
+        return plain  # each revision has its own command
     if word := _built_program_in(selected.command, root):
         raise NotBuildableError(
             f"{word} has to be built for each revision",
-            "give the command with --build, as in --build 'make'",
+            "add `build` to its entry in pyproject.toml"
+            if selected.program
+            else "give the command with --build, as in --build 'make'",
         )
     if settings.binary and not settings.build:
         raise NotBuildableError(
@@ -233,7 +245,8 @@ def _built_program_in(command: Sequence[str], root: pathlib.Path) -> str:
 def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
     """Return the files that define a target: its settings, test, cargo-fuzz folder or Go test."""
     if selected.command:
-        return [project[0]] if (project := find_project(pathlib.Path.cwd())) else []
+        settings = [project[0]] if (project := find_project(pathlib.Path.cwd())) else []
+        return settings + (program_builds.glue_files() if selected.program else [])
     if name_of := engine_of(selected.check).inputs.test_name:
         test = name_of(input_sequences.split(crash.data)[-1]) or ""
         return [project_root() / test.partition("::")[0]] if test else []

@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.engines.reproducers import Role
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.events.finding import Certainty
 from fuzzfarm.harness.failures.failure import Frame
@@ -123,7 +124,7 @@ class Bug:
     def is_exportable(self) -> bool:
         """Whether `triage export` can write a stand-alone test for this kind of input."""
         if self.finding.reproducer.is_session:
-            return True
+            return all(line.role is not Role.SOURCE for line in self.finding.reproducer.lines)
         return self.check is not None and not engine_of(self.check).not_exportable
 
     @property

@@ -145,6 +145,12 @@ def case_of(
     if subject.of_target:
         (item,) = select([crash.example.selection.partition("==")[0]], registry)
         subject = item.subject
+        if item.program is not None:
+            raise FarmError(
+                f"{crash.id} is a crash of a program, which has no pytest test: store it as a "
+                f"regression input with 'triage keep {crash.id}', or paste the calls that "
+                f"'triage show {crash.id}' prints into a test of your own"
+            )
     has_moved = crash.example.selection != stored.example.selection
     is_in_process = subject.of_target or not subject.argument
     if found.target.explainer and is_in_process and (has_moved or not _is_explained(crash)):

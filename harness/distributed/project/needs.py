@@ -63,6 +63,8 @@ def obstacle(item: Selected) -> str:
             f"it tests the server at {address}, which the nodes cannot reach: give the server a "
             "`command` in the settings, or run it without --distribute"
         )
+    if item.program is not None:
+        return "nodes receive no program of a built-in target: run it without --distribute"
     if entry and (entry.password or entry.login.get("passwords")):
         return (
             "its server needs a password from an environment variable, and variables are not sent "

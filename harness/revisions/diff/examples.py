@@ -80,6 +80,11 @@ def of_code(lines: Sequence[str], found: Confirmed, writer: Writer | None = None
     )
 
 
+def without_tests(example: DiffExample) -> DiffExample:
+    """Return an example whose calls pytest cannot make, because they go to a program."""
+    return {**example, "test_before": (), "test_after": ()}
+
+
 def one_line(example: DiffExample) -> str:
     """Return the calls of an example with both outcomes, and without the imports."""
     calls = "; ".join(line.strip() for line in example["code"] if not line.startswith(_IMPORTS))
@@ -104,6 +109,8 @@ def pytest_file(found: Sequence[DifferenceFound]) -> str:
     imports, tests = set[str](), []
     for group in found:
         for number, example in enumerate(group.examples, 1):
+            if not (example["test_before"] or example["test_after"]):
+                continue
             *earlier, last = example["code"]
             end = example["test_before" if group.status == "new" else "test_after"] or [last]
             imports.update(line for line in earlier if line.startswith(_IMPORTS))

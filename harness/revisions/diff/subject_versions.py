@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import marshal
+import pathlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.changes.checkout import checkout_of
+from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, SurveyRequest
+from fuzzfarm.targets.discovery import default_subjects
+from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
 from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.checkouts import link_dependencies
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts
 from fuzzfarm.targets.toolkit.contracts import Contract
 
@@ -44,12 +50,34 @@ def on_commit(job: Job, change: Changes) -> Job:
     checkout = checkout_of(change)
     former = subject_identity.name_on_base(job.selected, change)
     name, options = user_code.split_options(former or "")
+    if job.selected.program is not None:
+        return _with_program_of(job, name, checkout)
     folders = (
         *(str(user_code.located(each)) for each in options.get("in", ())),
         *described.folders,
     )
     elsewhere = (folder for folder in folders if checkout.counterpart(folder) is None)
     return from_folders(job, name, (*checkout.import_path(folders), *elsewhere))
+
+
+def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
+    """Return the job for the base's program. Raise FarmError if it has none, or that fails."""
+    assert job.selected.program is not None, "the caller has checked that"
+    today = pathlib.Path(job.selected.program.project)
+    folder = checkout.counterpart(today)
+    entry = None
+    if folder is not None and folder.is_dir():
+        with contextlib.chdir(folder):
+            entry = default_subjects.program_named(job.selected.found.name, name)
+    if folder is None or entry is None or entry.program is None:
+        raise FarmError(f"the base has no {name}")
+    if any(f"{today}/" in text for text in (entry.program.build, *entry.program.command)):
+        raise FarmError(f"{name} names the working tree")
+    link_dependencies(today, folder)
+    on_base = from_folders(job, name, ())
+    selected = program_builds.with_program(on_base.selected, entry.program)
+    built = program_builds.prepare(selected, checkout.folder.parents[1])
+    return dataclasses.replace(on_base, selected=built)
 
 
 def from_folders(job: Job, name: str, folders: Sequence[str]) -> Job:

@@ -76,7 +76,13 @@ class ComparedSubjects:
         name = f"{job.selected.found.name}@{_name_of(job)}"
         request = SurveyRequest(0, LIMIT_S, is_compared=True, further=FURTHER_INPUTS)
         request = surveys.completed(request, jobs, home)
-        on_base = self._on_base(job, focus.with_name("release"))
+        try:
+            on_base = self._on_base(job, focus.with_name("release"))
+        except FarmError as error:
+            if job.selected.program is None:
+                raise
+            self.items.append(not_tested(Owed.JOB, name, str(error), self.untested_code))
+            return
         before = surveys.ask(on_base, request)
         request = request._replace(focus=str(focus))
         after = surveys.ask(job, request)
@@ -102,6 +108,8 @@ class ComparedSubjects:
     def _on_base(self, job: Job, scratch: pathlib.Path) -> Job:
         if self.base.changes is not None:
             return subject_versions.on_commit(job, self.base.changes)
+        if job.selected.program is not None:
+            raise FarmError("a program has no releases: name a commit or a tag as the base")
         described = job.selected.subject.described
         assert described is not None, "the user's code is always described"
         folders = (str(self.base.alone(scratch)), *described.folders)
@@ -130,6 +138,9 @@ def differences(
             intentions.is_accepted(accepted, (direction, message), digest) for digest in digests
         )
         distinct = {tuple(call.code): call.found for call in calls}
+        shown = [examples.of_code(*each) for each in [*distinct.items()][: examples.SHOWN]]
+        if jobs[0].selected.program is not None:
+            shown = [*map(examples.without_tests, shown)]
         yield DifferenceFound(
             difference=intentions.id_of((direction, message), digests[0]),
             direction=direction,
@@ -138,10 +149,7 @@ def differences(
             status="accepted" if is_accepted else "new",
             location=location_of(hunks[0]) if hunks else "",
             hunks=digests,
-            examples=tuple(
-                examples.of_code(code, found)
-                for code, found in [*distinct.items()][: examples.SHOWN]
-            ),
+            examples=tuple(shown),
             doubt="" if is_valid else _DOUBT,
             is_crash=direction in (outcomes.CRASH, outcomes.HANG),
             is_private=any(job.selected.check.sensitive for job in jobs),

@@ -106,6 +106,8 @@ def _ways(
     ways += _under_earlier_names(job, own, inputs, code)
     if missing and not _lies_in(tree.failing_file(crash.example.failure), harness):
         ways.append(TargetForm(dataclasses.replace(own, harness=missing), inputs))
+    if job.selected.program is not None:  # the change may be the one that adds the glue
+        return (TargetForm(dataclasses.replace(own, harness=harness), inputs),)
     if not ways:
         raise PartOfChangeError(f"it fails in {os.path.relpath(missing[0])}, which the base lacks")
     return tuple(ways)

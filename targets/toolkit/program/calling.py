@@ -10,6 +10,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit.program import languages, outcomes, wire
 from fuzzfarm.targets.toolkit.program.connection import Connection
+from fuzzfarm.targets.toolkit.program.known_stacks import KnownStacks
 from fuzzfarm.targets.toolkit.program.outcomes import (
     Cause,
     Exchange,
@@ -26,6 +27,8 @@ SECONDS_PER_MIB: Final = 1.0
 EARLY_S: Final = 0.2
 EARLY_FACTOR: Final = 10
 """After a hang, a call is stopped at `EARLY_S`, or at this many times the slowest one so far."""
+EARLY_MEMORY_SHARE: Final = 4
+"""After one call has filled the memory, another is stopped when it has added this part of it."""
 SAMPLES_S: Final = (0.04, 0.06, 0.08, 0.1)
 """The times at which further runs of a hang are stopped, to find the function that never ends."""
 WEIGHING_INTERVAL: Final = 256
@@ -44,6 +47,7 @@ class Program:
         self._connection: Connection | None = None
         self._greeting: wire.Greeting | None = None
         self._hangs: list[Sequence[str]] = []
+        self._stacks = KnownStacks()
         self._slowest_s = 0.0
         self._unweighed = 0
         self._latest_ms = 0
@@ -101,8 +105,7 @@ class Program:
             reply = self._exchange(request, line, self._limit_s() + extra_s)
         except ProgramCrash as crash:
             crash.exchanges = [*history, _recorded(Exchange(request, None))]
-            if crash.cause is Cause.HANG:
-                self._examine(crash, extra_s)
+            self._complete(crash, extra_s)
             raise
         history.append(_recorded(Exchange(request, reply)))
         if reply.status is Status.REJECT:
@@ -126,24 +129,50 @@ class Program:
             return self.settings.call_seconds
         return min(max(EARLY_S, EARLY_FACTOR * self._slowest_s), self.settings.call_seconds)
 
-    def _examine(self, hang: ProgramCrash, extra_s: float) -> None:
-        """Add further stacks to the first hang. One alone may end in any function of the loop."""
-        if self._hangs:
-            hang.earlier_hangs = self._hangs
-            return
-        *earlier, last = (exchange.request for exchange in hang.exchanges)
-        for limit_s in SAMPLES_S:
-            try:
-                for request in earlier:
-                    self._exchange(request, request.line(), self.settings.call_seconds)
-                self._exchange(last, last.line(), limit_s + extra_s)
-            except ProgramCrash as again:
-                if again.cause is Cause.HANG:
-                    hang.outputs.append(again.outputs[0])
-            else:  # it depends on more than these calls
-                self._running().stop()
-                break
-        self._hangs.append(hang.outputs)
+    def _complete(self, crash: ProgramCrash, extra_s: float) -> None:
+        """Give a crash the stacks that name it, and make its repeats cheaper."""
+        assert self._connection is not None, "it has had the crash"
+        if self._connection.is_brief:
+            crash.outputs = [self._full_report(crash, extra_s)]
+        elif crash.cause is Cause.DIED and languages.named(self.greeting.language).has_slow_stacks:
+            self._stacks.count()
+        if crash.cause is Cause.MEMORY:
+            self._connection.most_growth_mib = self.settings.memory_mib // EARLY_MEMORY_SHARE
+        elif crash.cause is Cause.HANG and self._hangs:
+            crash.earlier_hangs = self._hangs
+        elif crash.cause is Cause.HANG:
+            # One stack alone may end in any function that the endless loop calls.
+            repeats = (self._repeated(crash, limit_s + extra_s) for limit_s in SAMPLES_S)
+            crash.outputs += (again.outputs[0] for again in repeats if again is not None)
+            self._hangs.append(crash.outputs)
+
+    def _full_report(self, crash: ProgramCrash, extra_s: float) -> str:
+        (brief,) = crash.outputs
+        if crash.cause is not Cause.DIED:
+            self._stacks.switch_off()
+        elif (known := self._stacks.full_report(crash.code, brief)) is not None:
+            return known
+        again = self._repeated(crash, self._limit_s() + extra_s)
+        if again is None:  # it depends on more than its calls, so only its own run can name it
+            self._stacks.switch_off()
+            return brief
+        self._stacks.add(crash.code, brief, again.outputs[0])
+        return again.outputs[0]
+
+    def _repeated(self, crash: ProgramCrash, limit_s: float) -> ProgramCrash | None:
+        """Return the same kind of crash in a new run with full reports, if its calls cause one."""
+        assert self._connection is not None, "it has had the crash"
+        self._connection.start()
+        *earlier, last = (exchange.request for exchange in crash.exchanges)
+        try:
+            for request in earlier:
+                self._exchange(request, request.line(), self.settings.call_seconds)
+            self._exchange(last, last.line(), limit_s)
+        except ProgramCrash as again:
+            return again if again.cause is crash.cause else None
+        finally:
+            self._connection.stop()
+        return None
 
     def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
         connection = self._running()
@@ -175,7 +204,7 @@ class Program:
                 raise MissingError(self.settings.build_failure)
             connection = self._connection = Connection(self.settings)
         if not connection.pid:
-            connection.start()
+            connection.start(is_brief=self._stacks.wants_brief_reports)
             self.starts += 1
             self._latest_ms = self._unweighed = 0
         return connection

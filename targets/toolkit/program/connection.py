@@ -31,6 +31,9 @@ STACK_S: Final = deadlines.scaled(20.0)
 """The time for printing a stack, which takes a symbolizer seconds on a large program."""
 IDLE_S: Final = 0.3
 """The time after which a program that sleeps is not going to print its stack, or to exit."""
+FILLING_BYTES_PER_S: Final = 32 << 20
+FILLING_PATIENCE: Final = 10
+"""A call whose memory grows at that rate gets this many times the time, to reach its limit."""
 _CHUNK_BYTES: Final = 1 << 16
 _OPTIONS: Final = {
     # Freed memory in quarantine would count towards the limit.
@@ -67,10 +70,15 @@ class Connection:
         self.greeting = wire.Greeting("", frozenset(), is_forward_only=False)
         self.used_s = 0.0
         """The time that the last call has taken, apart from its first `LOOK_MS`."""
+        self.is_brief = False
+        """Whether the running program reports a crash without symbols."""
+        self.most_growth_mib = settings.memory_mib
+        """The memory that one call may add."""
 
-    def start(self) -> None:
+    def start(self, *, is_brief: bool = False) -> None:
         """Start the program and read its first line. Raise ProgramError if that fails."""
         self.stop()
+        self.is_brief = is_brief
         self._open_pipes()
         try:
             self._spawn()
@@ -152,6 +160,10 @@ class Connection:
         for name, options in _OPTIONS.items():
             ours = options.format(memory_mib=settings.memory_mib)
             variables[name] = f"{ours} {os.environ.get(name, '')}".strip()
+        if self.is_brief:
+            variables["RUST_BACKTRACE"] = "0"
+            for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):
+                variables[name] += " symbolize=0"
         if self._tree.is_closed:
             self._tree = ProcessTree([str(self._folder)])
         command = starting.command_line(settings.command, {"project": settings.project})
@@ -177,8 +189,11 @@ class Connection:
                 raise self._death()
             return
         self.used_s = watch.look()
-        if watch.resident_bytes > self._settings.memory_mib << 20:
+        has_grown = watch.grown_bytes > self.most_growth_mib << 20
+        if has_grown or watch.resident_bytes > self._settings.memory_mib << 20:
             raise ProgramCrash(Cause.MEMORY, self._stack())
+        if watch.grown_bytes > FILLING_BYTES_PER_S * self.used_s:
+            limit_s = max(limit_s, FILLING_PATIENCE * self._settings.call_seconds)
         if self.used_s >= limit_s:
             raise ProgramCrash(Cause.HANG, self._stack())
 
@@ -229,23 +244,21 @@ class Connection:
 
 
 class _Watch:
-    """The time and the memory of one call. Waiting for a busy CPU does not count."""
-
-    __slots__ = ("_asleep_s", "_first_cpu_s", "_looked_s", "_tree", "resident_bytes")
+    """The time and the memory of one call, from the first look on."""
 
     def __init__(self, tree: ProcessTree) -> None:
         self._tree = tree
         self._looked_s = time.monotonic()
-        self._first_cpu_s: float | None = None
-        self._asleep_s = 0.0
-        self.resident_bytes = 0
+        self._cpu_s: float | None = None
+        self._used_s = 0.0
+        self.resident_bytes = self.grown_bytes = 0
 
     def is_due(self) -> bool:
         """Return whether it is time for a look, although data keep coming."""
         return time.monotonic() > self._looked_s + LOOK_MS / 1000
 
     def look(self) -> float:
-        """Return the seconds for which the program has computed or slept since the first look."""
+        """Return the seconds for which the program has computed or slept, not waited for a CPU."""
         for listener in waits.listeners:
             listener()
         self._looked_s = time.monotonic()
@@ -253,13 +266,15 @@ class _Watch:
         stats, states = procfs.stats(members), procfs.states(members)
         if "T" in states:
             raise disturbed(FROZEN)
-        if states.isdisjoint("RD"):
-            self._asleep_s += LOOK_MS / 1000  # the clock would include the pauses of this worker
-        self.resident_bytes = max((stat.resident_bytes for stat in stats), default=0)
         cpu_s = sum(stat.total_s for stat in stats)
-        if self._first_cpu_s is None:
-            self._first_cpu_s = cpu_s
-        return cpu_s - self._first_cpu_s + self._asleep_s
+        resident_bytes = max((stat.resident_bytes for stat in stats), default=0)
+        if self._cpu_s is not None:
+            # The clock would include the pauses of this worker.
+            asleep_s = LOOK_MS / 1000 if states.isdisjoint("RD") else 0.0
+            self._used_s += max(cpu_s - self._cpu_s, asleep_s)
+            self.grown_bytes += resident_bytes - self.resident_bytes
+        self._cpu_s, self.resident_bytes = cpu_s, resident_bytes
+        return self._used_s
 
 
 def _has_data(descriptor: int) -> bool:

@@ -23,6 +23,8 @@ class Language:
     name: ClassVar[str] = ""
     stack_signal: ClassVar[signal.Signals] = signal.SIGABRT
     """The signal at which a program prints its stack and ends."""
+    has_slow_stacks: ClassVar[bool] = False
+    """Whether the symbols of a stack take long, and a variable can leave them out."""
     null: ClassVar[str] = "null"
     terminator: ClassVar[str] = ";"
 
@@ -98,6 +100,7 @@ class Rust(Language):
     """Rust, whose glue has a handler for SIGABRT."""
 
     name = "rust"
+    has_slow_stacks = True
     null = "None"
 
     def name_of(self, name: str) -> str:
@@ -168,6 +171,7 @@ class C(Language):
     """C and C++, for which AddressSanitizer prints the stack at SIGABRT."""
 
     name = "c"
+    has_slow_stacks = True
     null = "NULL"
 
     def function(self, name: str) -> str:

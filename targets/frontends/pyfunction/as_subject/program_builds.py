@@ -8,9 +8,11 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries import builds
-from fuzzfarm.targets.toolkit.program import settings
+from fuzzfarm.targets.toolkit.program import settings, wire
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 _outcomes: Final[dict[tuple[str, str, str], str]] = {}
@@ -46,6 +48,13 @@ def prepare_for_run(selected: Selected, home: pathlib.Path) -> Selected:
         except FarmError as error:
             _outcomes[key] = str(error)
     return with_program(selected, dataclasses.replace(program, build_failure=_outcomes[key]))
+
+
+def glue_files() -> list[pathlib.Path]:
+    """Return the project's files that speak the protocol. A revision before them can get a copy."""
+    root = project_root()
+    search = ("grep", "--untracked", "-lzI", "-e", wire.REQUESTS)
+    return [root / name for name in git.output_or_empty(root, *search).split("\0") if name]
 
 
 def with_program(selected: Selected, program: ProgramSettings) -> Selected:

@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
@@ -145,7 +146,8 @@ class _Writer:
         if call.function in _ITERATION:
             return call.operation
         name = self.code.name
-        self.script.add_once(f"from {name.module} import {name.qualname.partition('.')[0]}")
+        if not isinstance(self.code, ProgramCode):
+            self.script.add_once(f"from {name.module} import {name.qualname.partition('.')[0]}")
         if call.function == self.code.function:
             return name.qualname
         if call.function is self.code.owner:
