@@ -33,7 +33,8 @@ class Syntax(NamedTuple):
 
 
 def _by_kind(text: str, data: str, number: str, texts: str) -> dict[Kind, str]:
-    return {Kind.TEXT: text, Kind.BYTES: data, Kind.NUMBER: number, Kind.TEXTS: texts}
+    numbers = dict.fromkeys((Kind.NUMBER, Kind.TIME), number)
+    return {Kind.TEXT: text, Kind.BYTES: data, Kind.TEXTS: texts, **numbers}
 
 
 _SYNTAX: Final = {

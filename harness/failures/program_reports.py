@@ -20,8 +20,8 @@ from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
 from fuzzfarm.targets.toolkit.servers import failures
 
 _DISPATCHER: Final = re.compile(r"(?:.*[:.])?fuzzfarm_?[aA]nswer")
-_HANDLER: Final = re.compile(r".*\bfuzzfarm_print_stack")
-"""The functions of the glue that call the user's code, and that interrupt it."""
+_HANDLER: Final = re.compile(r".*\bfuzzfarm_(?:print_stack|hex)")
+"""The functions of the glue that call the user's code, and that only act on its behalf."""
 
 
 def failure_of_crash(crash: ProgramCrash) -> Failure:
@@ -52,7 +52,7 @@ def _of_death(code: int | None, output: str) -> Failure:
     found = server_reports.of_output(failures.ServerFailure(failures.DIED, code, output))
     if found.frames and not any(_HANDLER.fullmatch(frame.function) for frame in found.frames):
         return found
-    # Rust prints no stack for an abort or an overflow, so the handler in the glue does.
+    # The stack ends in the glue, which also prints one for an abort or an overflow in Rust.
     tool = found.tool if found.tool not in ("", server_reports.TOOL) else report.PROGRAM
     about = "" if tool == report.PROGRAM and _stack_in(output) else found.about
     message = about if tool == report.PROGRAM else found.message

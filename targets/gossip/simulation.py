@@ -47,7 +47,10 @@ class Simulation:
         only_allow: Sequence[str] = (),
         **features: Any,
     ) -> None:
-        code = _code_of(node, tuple(adapts), tuple(allow), tuple(only_allow))
+        if isinstance(node, Code):  # the nodes of a program, which no module defines
+            code = node
+        else:
+            code = _code_of(node, tuple(adapts), tuple(allow), tuple(only_allow))
         subject = OwnNodes.of(code, Features(**features))
         self._cluster = Cluster(subject, seed, is_thorough=thorough, judges_errors=judge_errors)
         self.errors = self._cluster.errors

@@ -167,6 +167,8 @@ class Diff:
         return parsers, others
 
     def _may_differ(self, parser: Job, code: ChangedCode, choices: Sequence[Choice]) -> bool:
+        if parser.selected.program is not None:  # only changes of Python code are examined
+            return any(choice.runs for choice in choices if parser.name in choice.jobs)
         if self.base.changes is None:
             return not set(self.base.modules()).isdisjoint(parser.selected.subject.instrument)
         return any(code.touches(choice.files) for choice in choices if parser.name in choice.jobs)

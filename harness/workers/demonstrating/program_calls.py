@@ -20,12 +20,12 @@ from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, Failed
 from fuzzfarm.targets.toolkit.program import outcomes, sessions
 from fuzzfarm.targets.toolkit.program.operations import CLOSE
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, Exchange, ProgramCrash
-from fuzzfarm.targets.toolkit.program.wire import Status
+from fuzzfarm.targets.toolkit.program.wire import Request, Status
 from fuzzfarm.targets.toolkit.scripts import Script, Step
 
 MOST_STEPS: Final = 60
 """The number of statements beyond which a session is no short form."""
-MOST_RESTARTS: Final = 40
+MOST_RESTARTS: Final = 60
 """The number of runs in which the calls before a crash are reduced."""
 SITE: Final = "/tmp/site"
 """The name that a finding gives to the scratch folder of its calls."""
@@ -60,20 +60,23 @@ class _Writer:
     def of_reduced_crash(self, assessment: Demonstration, crash: ProgramCrash) -> Demonstration:
         """Return that demonstration without the earlier calls that the crash does not need."""
         wanted = fingerprint(failure_of_crash(crash), ())
-        creation, *requests = (exchange.request for exchange in crash.exchanges)
         exchanges = crash.exchanges
 
-        def replay(chosen: Sequence[int]) -> Sequence[int] | None:
+        def replay(story: Sequence[Request]) -> Sequence[Request] | None:
             nonlocal exchanges
+            creation = crash.exchanges[0].request
+            if story and not self._code.interface.operations[0].parameters:
+                creation = creation._replace(time_ms=story[0].time_ms)
             try:
-                self._code.program.replay([creation, *(requests[index] for index in chosen)])
+                self._code.program.replay([creation, *story])
             except ProgramCrash as again:
                 if fingerprint(failure_of_crash(again), ()) == wanted:
                     exchanges = again.exchanges
-                    return chosen[: len(exchanges) - 1]
+                    return story[: len(exchanges) - 1]
             return None
 
-        Reduction(range(len(requests)), replay, lambda _: 1, MOST_RESTARTS).run(lambda _: ())
+        requests = [exchange.request for exchange in crash.exchanges[1:]]
+        Reduction(requests, replay, lambda _: 1, MOST_RESTARTS).run(_with_plainer_arguments)
         return self.of_crash(assessment, exchanges)
 
     def of_answer(
@@ -133,8 +136,23 @@ class _Writer:
             found,
             function=self._code.name.qualname,
             language=self._code.program.greeting.language,
+            expected=sessions.in_language(self._code.language, found.expected),
             session=tuple(steps),
         )
+
+
+def _with_plainer_arguments(story: Sequence[Request]) -> Iterator[list[Request]]:
+    """Yield the story with one long text or one long value replaced, wherever it occurs."""
+    values = dict.fromkeys(argument for request in story for argument in request.arguments)
+    for old in values:
+        if isinstance(old, int) or len(old) < 2:
+            continue
+        letters = (letter if isinstance(old, str) else letter.encode() for letter in "abcxyz")
+        new = next((letter for letter in letters if letter not in values), old)
+        yield [
+            request._replace(arguments=tuple(new if it == old else it for it in request.arguments))
+            for request in story
+        ]
 
 
 def _set_up_of(folder: pathlib.Path) -> tuple[str, list[str]]:

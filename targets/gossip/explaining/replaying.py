@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
 from fuzzfarm.targets.gossip.explaining import caught_errors
 from fuzzfarm.targets.gossip.interface import Features
@@ -41,7 +42,9 @@ def options_of(subject: OwnNodes, creation: Operation) -> dict[str, Any]:
 
 def simulation_for(subject: OwnNodes, story: Sequence[Operation]) -> Simulation:
     """Return the simulation that the first step of a story creates."""
-    return Simulation(subject.code.function, **options_of(subject, story[0]))
+    code = subject.code
+    node = code if isinstance(code, ProgramCode) else code.function
+    return Simulation(node, **options_of(subject, story[0]))
 
 
 def incident_of(

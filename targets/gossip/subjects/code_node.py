@@ -18,6 +18,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitErro
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world.hosts import Host
 from fuzzfarm.targets.toolkit.world.loop import LIFE
@@ -82,6 +83,8 @@ def _method(
             return _Method(found, _roles_of(found.__func__, roles, order, 1))
         if callable(found):
             return _Method(found, _roles_of(found, roles, order))
+    if isinstance(node, RemoteObject):
+        raise MisfitError(f"the program does not list node.{names[0]}")
     raise MisfitError(f"{type(node).__name__} has no method {names[0]}")
 
 

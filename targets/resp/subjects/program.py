@@ -21,6 +21,7 @@ PARSER: Final = (
         {"chunk": Kind.BYTES},
         f"Return a list of the values of the frames that this chunk completes. {_VALUES}",
     ),
+    Operation("parser.close", {}, "Release the parser."),
 )
 
 

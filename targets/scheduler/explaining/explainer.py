@@ -71,7 +71,7 @@ def explain(failed: FailedCase) -> Explanation | None:
         expected=expected,
         needs=needs,
         script=script,
-        replay=functools.partial(observe, parts, story),
+        replay=functools.partial(observe, parts, [it for it in story if it.name != "wait"]),
     )
 
 

@@ -12,9 +12,10 @@ _NAME: Final = {"name": Kind.TEXT}
 _ZONE: Final = "The zone is UTC, unless the feature zones is tried or declared."
 NEXT_TIME: Final = Operation(
     "next_time",
-    {"expression": Kind.TEXT, "after_ms": Kind.NUMBER, "zone": Kind.TEXT},
+    {"expression": Kind.TEXT, "after_ms": Kind.TIME, "zone": Kind.TEXT},
     "Return the first time after another that matches a five-field cron expression, in "
     f"milliseconds since 1970, or null if there is none. {_ZONE}",
+    returns_time=True,
 )
 SCHEDULER: Final = (
     Operation("scheduler.new", {}, "Make a scheduler without jobs."),
@@ -37,7 +38,7 @@ SCHEDULER: Final = (
     ),
     Operation(
         "scheduler.add_once",
-        _NAME | {"due_ms": Kind.NUMBER},
+        _NAME | {"due_ms": Kind.TIME},
         "Add a job that runs once, at a time in milliseconds since 1970.",
         is_optional=True,
     ),

@@ -14,9 +14,9 @@ from fuzzfarm.targets.toolkit.program.known_stacks import KnownStacks
 from fuzzfarm.targets.toolkit.program.outcomes import (
     Cause,
     Exchange,
+    InputError,
     ProgramCrash,
     ProgramError,
-    Rejected,
 )
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 from fuzzfarm.targets.toolkit.program.wire import Reply, Request, Status
@@ -91,12 +91,12 @@ class Program:
     def call(self, request: Request, earlier: list[Exchange] | None = None) -> object:
         """Return the result of a call, and append the call to the `earlier` ones of its object.
 
-        Raise Rejected, ProgramCrash or ProgramError.
+        Raise InputError, ProgramCrash or ProgramError.
         """
         try:
             line = request.line()
         except UnicodeEncodeError:
-            raise Rejected("the text is no valid Unicode") from None
+            raise InputError("the text is no valid Unicode") from None
         history = [] if earlier is None else earlier
         self._unweighed += 1
         self._latest_ms = request.time_ms
@@ -109,7 +109,7 @@ class Program:
             raise
         history.append(_recorded(Exchange(request, reply)))
         if reply.status is Status.REJECT:
-            raise Rejected(reply.value)
+            raise InputError(reply.value)
         return reply.value
 
     def replay(self, requests: Sequence[Request]) -> list[Exchange]:
@@ -119,7 +119,7 @@ class Program:
         for request in requests:
             try:
                 self.call(request, done)
-            except Rejected:
+            except InputError:
                 continue
         return done
 

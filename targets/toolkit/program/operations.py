@@ -25,6 +25,8 @@ class Kind(enum.Enum):
     TEXT = enum.auto()
     BYTES = enum.auto()
     NUMBER = enum.auto()
+    TIME = enum.auto()
+    """A number of milliseconds since 1970."""
     TEXTS = enum.auto()
     """Any number of texts, which are the last arguments."""
 
@@ -39,6 +41,7 @@ class Operation:
     task: str
     """The sentences that document it, beginning with a verb."""
     is_optional: bool = False
+    returns_time: bool = False
     has_alternative: bool = False
     """Whether an optional operation may take its place, which the target's adapter decides."""
 
@@ -52,7 +55,7 @@ class Operation:
         """The name without the kind of object."""
         return self.name.rpartition(".")[2]
 
-    def checked(self, arguments: Sequence[object]) -> list[Argument]:
+    def checked(self, arguments: Sequence[object]) -> tuple[Argument, ...]:
         """Return the arguments as they are sent. Raise TypeError if they have other types.
 
         A target's samples try many shapes, and the program must see none of the wrong ones.
@@ -65,10 +68,10 @@ class Operation:
                 found.append(argument)
             else:
                 raise TypeError(f"{self.name} takes no {type(argument).__name__}")
-        return found
+        return tuple(found)
 
 
-_TYPES: Final = {Kind.TEXT: str, Kind.BYTES: bytes, Kind.NUMBER: int}
+_TYPES: Final = {Kind.TEXT: str, Kind.BYTES: bytes, Kind.NUMBER: int, Kind.TIME: int}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ class Exchange(NamedTuple):
     reply: Reply | None
 
 
-class Rejected(Exception):
+class InputError(Exception):
     """The program has rejected its input on purpose."""
 
 

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import ast
+import contextlib
+import datetime
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.literals import repetitions
 from fuzzfarm.targets.toolkit.program.languages import Language
-from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS, Interface, Kind
+from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.outcomes import Exchange
 from fuzzfarm.targets.toolkit.program.wire import ErrorValue, Reply, Request, Status
 from fuzzfarm.targets.toolkit.scripts import Step
@@ -16,6 +20,10 @@ COMMENT: Final = "// "
 MOST_OUTCOME: Final = 400
 """The number of characters after which a result is cut."""
 MOST_DEPTH: Final = 20
+_PYTHON: Final = re.compile(
+    r"""(?:\bb)?(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\b(?:True|False|None)\b"""
+)
+"""A constant or a literal of Python. A text is matched because it may contain such a word."""
 
 
 def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange]) -> list[Step]:
@@ -27,37 +35,46 @@ def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange
     variables: dict[int | None, str] = {}
     made, time_ms = 0, None
     for index, (request, reply) in enumerate(exchanges, 1):
+        operation = interface.operation(request.operation)
         if interface.is_object and interface.has_clock and request.time_ms != time_ms:
-            change = "" if time_ms is None else f" {COMMENT}{_passed(request.time_ms - time_ms)}"
-            setter = f"{language.function('set_time_ms')}({request.time_ms})"
-            found.append(Step(f"{setter}{language.terminator}{change}"))
+            found.append(_setting_time(language, time_ms, request.time_ms))
             time_ms = request.time_ms
-        if request.operation.rpartition(".")[2] in CONSTRUCTORS:
+        if operation.method in CONSTRUCTORS:
             made += 1
             variables[request.number] = interface.name + (str(made) if made > 1 else "")
-        code = statement(language, interface, request, variables.get(request.number, ""))
+        code = _statement(language, operation, request, variables.get(request.number, ""))
         is_silent = reply == Reply(Status.OK, None) and index < len(exchanges)
-        found.append(Step(code, "" if is_silent else outcome(language, reply)))
+        found.append(Step(code, "" if is_silent else _outcome(language, operation, reply)))
     return found
 
 
-def statement(language: Language, interface: Interface, request: Request, variable: str) -> str:
+def _setting_time(language: Language, before_ms: int | None, time_ms: int) -> Step:
+    remark = _date(time_ms)
+    if before_ms is not None:
+        remark = f"{(time_ms - before_ms) / 1000:.15g} s later"
+    call = f"{language.function('set_time_ms')}({time_ms}){language.terminator}"
+    return Step(f"{call} {COMMENT}{remark}")
+
+
+def _statement(language: Language, operation: Operation, request: Request, variable: str) -> str:
     """Return the statement for a request. `variable` names its object, if it has one."""
-    operation = interface.operation(request.operation)
     words = [language.argument(argument) for argument in request.arguments]
     if Kind.TEXTS in operation.parameters.values():
         first = len(operation.parameters) - 1
         words[first:] = [language.texts(words[first:])]
-    arguments, variable = ", ".join(words), variable or interface.name
-    if not operation.owner:
-        return f"{language.function(operation.name)}({arguments}){language.terminator}"
+    arguments, owner = ", ".join(words), operation.owner
     if operation.method in CONSTRUCTORS:
-        return language.creation(operation.owner, operation.method, variable, arguments)
-    call = language.method_call(operation.owner, operation.method, variable, arguments)
-    return call + language.terminator
+        return language.creation(owner, operation.method, variable, arguments)
+    if owner:
+        call = language.method_call(owner, operation.method, variable or owner, arguments)
+    else:
+        call = f"{language.function(operation.name)}({arguments})"
+    kinds = zip(operation.parameters.values(), request.arguments, strict=False)
+    dates = (f" {COMMENT}{_date(argument)}" for kind, argument in kinds if kind is Kind.TIME)
+    return call + language.terminator + "".join(dates)
 
 
-def outcome(language: Language, reply: Reply | None) -> str:
+def _outcome(language: Language, operation: Operation, reply: Reply | None) -> str:
     """Return the comment about a reply, which is empty for a call that has crashed."""
     if reply is None:
         return ""
@@ -67,7 +84,26 @@ def outcome(language: Language, reply: Reply | None) -> str:
         if len(text) > MOST_OUTCOME:
             text = f"{text[:MOST_OUTCOME]}…"
             break
+    if operation.returns_time and type(reply.value) is int:
+        text += f", which is {_date(reply.value)}"
     return f"{COMMENT}{'returns' if reply.status is Status.OK else 'rejects it with'} {text}"
+
+
+def in_language(language: Language, expectation: str) -> str:
+    """Return a target's phrase for the right outcome, without Python's constants and bytes.
+
+    >>> print(in_language(Language(), "[b'a'], 'None', False or None"))
+    ["a"], 'None', false or null
+    """
+    constants = {"True": "true", "False": "false", "None": language.null}
+
+    def translated(found: re.Match[str]) -> str:
+        if found[0].startswith("b"):
+            with contextlib.suppress(SyntaxError, ValueError):  # the phrase may have cut it
+                return language.quoted(ast.literal_eval(found[0]))
+        return constants.get(found[0], found[0])
+
+    return _PYTHON.sub(translated, expectation)
 
 
 def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
@@ -89,5 +125,10 @@ def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
         yield str(value).lower()
 
 
-def _passed(milliseconds: int) -> str:
-    return f"{abs(milliseconds) / 1000:.15g} s {'later' if milliseconds > 0 else 'earlier'}"
+def _date(time_ms: object) -> str:
+    assert isinstance(time_ms, int), "a time is a number"
+    try:
+        moment = datetime.datetime.fromtimestamp(time_ms / 1000, datetime.UTC)
+    except (ValueError, OverflowError, OSError):
+        return "no date"
+    return f"{moment:%Y-%m-%d %H:%M:%S} UTC"

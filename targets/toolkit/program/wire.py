@@ -55,7 +55,7 @@ class Request(NamedTuple):
 
     operation: str
     time_ms: int
-    arguments: Sequence[Argument]
+    arguments: tuple[Argument, ...]
     number: int | None = None
 
     def line(self) -> bytes:

@@ -171,6 +171,9 @@ class Code:
             "writes an adapter"
         )
 
+    def release(self, parser: object) -> None:
+        """Free an object that has no life cycle. In Python, that happens by itself."""
+
     def end_samples(self) -> None:
         """Raise FarmError if the samples have shown that the code cannot be called at all."""
 

@@ -14,9 +14,9 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.program import calling, languages, settings
 from fuzzfarm.targets.toolkit.program.operations import Interface
-from fuzzfarm.targets.toolkit.program.outcomes import ProgramError, Rejected
+from fuzzfarm.targets.toolkit.program.outcomes import InputError, ProgramError
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
-from fuzzfarm.targets.toolkit.program.stand_ins import Remote
+from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
@@ -42,9 +42,9 @@ class ProgramCode(Code):
 
     def rejection(self, error: Exception) -> Rejection | None:
         """Return the rejection that an exception amounts to. The program's reply states that."""
-        if not isinstance(error, Rejected):
+        if not isinstance(error, InputError):
             return None
-        return Rejection(Rejected.__name__, "", rejections.OWN, rejections.brief_message(error))
+        return Rejection(InputError.__name__, "", rejections.OWN, rejections.brief_message(error))
 
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
         """Return the task of a function, or else the page that lists those of all methods."""
@@ -52,6 +52,11 @@ class ProgramCode(Code):
         if self.interface.is_object:
             return f"See the operations of a {self.interface.name} in {languages.PAGE}"
         return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
+
+    def release(self, parser: object) -> None:
+        """Close a parser in the program."""
+        if isinstance(parser, RemoteObject):
+            parser._close()
 
     def end_samples(self) -> None:
         """Raise ProgramError if a sample has met a breach of the protocol, which it hides."""

@@ -173,7 +173,14 @@ class Fed:
 
     def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
         """Read the chunks with a new object."""
-        code, parser = self.code, _instance(self.code)
+        parser = _instance(self.code)
+        try:
+            self._read(parser, chunks, values)
+        finally:
+            self.code.release(parser)
+
+    def _read(self, parser: object, chunks: Sequence[bytes], values: list[object]) -> None:
+        code = self.code
         take = functools.partial(code.call, getattr(parser, self.getter or self.feed))
         nothing, waiting = _nothing(take) if self.is_single else (None, None)
         for chunk in chunks:

@@ -1,0 +1,161 @@
+"""The verdicts on a program follow its source: builds, the gate, bisecting, and its mistakes."""
+
+import sys
+
+import psutil
+import pytest
+
+from fuzzfarm.harness.tests import programs
+from fuzzfarm.harness.tests.farm import Farm, pause
+from fuzzfarm.harness.tests.programs import commit, replace
+
+pytestmark = pytest.mark.integration
+
+SHORT = ("--executions", "30", "--jobs", "1")
+LIBRARY = programs.SQL_IN_C
+DIGITS = "0123456789"
+
+
+@pytest.fixture
+def farm(tmp_path):
+    return programs.project_of(tmp_path, LIBRARY)
+
+
+def gate(farm):
+    return farm.fuzz("gate", "--base", "main", *SHORT)
+
+
+@pytest.mark.core
+def test_a_failed_build_is_not_tested_although_an_old_program_is_there(farm):
+    assert farm.fuzz("run", "sql:total", *SHORT).code == 0
+    replace(farm.project / "keel.c", "size_t end = 0;", "size_t end = ;")
+    done = farm.fuzz("run", "sql:total", *SHORT)
+    assert done.code == 3
+    assert "keel.c:" in done.stdout
+    assert "error: expected expression" in done.stdout
+    assert "tested 0 of 1" in done.stdout
+
+
+def test_a_failed_build_stops_no_other_subject_and_fixes_no_crash(farm):
+    replace(farm.project / "keel.c", DIGITS, "")
+    assert farm.fuzz("run", "sql:literals", *SHORT).code == 1
+    (farm.project / "keel.c").write_text("no C")
+    done = farm.fuzz("run", "sql:total", "resp:parse", *SHORT)
+    assert (done.code, "resp:parse@reference: " in done.stdout) == (3, True), done.stdout
+    assert farm.triage("verify", *farm.crashes).code == 3
+    assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
+
+
+def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
+    source = farm.project / "keel.c"
+    replace(source, DIGITS, "")
+    commit(farm)
+    replace(source, "// further calls", "// Only a comment.\n    // further calls")
+    done = gate(farm)
+    assert (done.code, "sql:literals" in done.stdout) == (0, True), done.stdout
+    assert "not tested" not in done.stdout
+    assert "old (the base has it too)" in done.stdout
+    replace(source, "// further calls", "check_order(sql, size);")
+    done = gate(farm)
+    assert (done.code, "overflow in check_order" in done.stdout) == (1, True), done.stdout
+
+
+def test_the_gate_takes_the_contract_from_the_program_of_the_base(farm):
+    commit(farm)
+    rejection = 'if (strstr(sql.data, "LIMIT")) return fuzz_reject("a limit");\n    size_t size ='
+    replace(farm.project / "fuzz/fuzz_sql.c", "size_t size = normalize", f"{rejection} normalize")
+    done = gate(farm)
+    assert done.code == 1
+    assert "rejects valid input that it used to accept" in done.stdout
+
+
+def test_the_change_that_adds_the_glue_does_not_fail_for_an_old_bug(tmp_path):
+    farm = programs.empty_project(tmp_path, "c")
+    (farm.project / "keel.c").write_text(LIBRARY.source.replace(DIGITS, ""))
+    commit(farm)
+    programs.add_glue(farm, LIBRARY)
+    done = gate(farm)
+    assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
+
+
+def test_bisect_builds_each_commit_even_one_that_is_older_than_the_glue(tmp_path):
+    farm = programs.empty_project(tmp_path, "c")
+    (farm.project / "keel.c").write_text(LIBRARY.source)
+    good = commit(farm)
+    replace(farm.project / "keel.c", DIGITS, "")
+    bad = commit(farm, "forget the numbers")
+    programs.add_glue(farm, LIBRARY)
+    commit(farm)
+    assert farm.fuzz("run", "sql:literals", *SHORT).code == 1
+    done = farm.triage("bisect", next(iter(farm.crashes)), "--good", good)
+    assert (done.code, bad[:7] in done.stdout) == (0, True), done.stdout + done.stderr
+
+
+def test_diff_shows_a_call_whose_result_has_changed(farm):
+    commit(farm)
+    replace(farm.project / "keel.c", "sql[end] = '?'", "sql[end] = '$'")
+    done = farm.fuzz("diff", "main", "sql")
+    assert "returns another result" in done.stdout, done.stdout + done.stderr
+    assert "import" not in done.stdout
+
+
+def test_the_program_is_confined(farm):
+    writing = 'FILE *file = fopen("escaped", "w");\n    if (file) fclose(file);'
+    replace(farm.project / "keel.c", "// further calls", writing)
+    assert farm.fuzz("run", "sql:total", *SHORT).code == 0
+    assert not (farm.project / "escaped").exists()
+
+
+def is_running(farm, name):
+    pids = farm.children()
+    return any(it.pid in pids and it.info["name"] == name for it in psutil.process_iter(["name"]))
+
+
+def test_a_killed_run_leaves_no_program_behind(farm):
+    replace(farm.project / "keel.c", "// further calls", "spin(sql, size);")
+    process = farm.start("run", "sql:literals", "--minutes", "4")
+    try:
+        while process.poll() is None and not is_running(farm, "fuzz_sql"):
+            pause(0.05)
+    finally:
+        process.kill()
+        process.communicate()
+    assert farm.wait_until_alone(60) == []
+
+
+SCRIPT = """import os
+requests = open(os.environ["FUZZFARM_REQUESTS"])
+replies = open(os.environ["FUZZFARM_REPLIES"], "w", buffering=1)
+print({greeting!r}, file=replies)
+for number, line in enumerate(requests):
+    print({reply} if number >= {after} else "ok s" + b"select a from t".hex(), file=replies)
+"""
+
+
+def scripted(tmp_path, *, greeting="fuzzfarm 1 python normalize", reply="''", after=0, keys=""):
+    (tmp_path / "edge.py").write_text(SCRIPT.format(greeting=greeting, reply=reply, after=after))
+    entry = f"command = [{sys.executable!r}, 'edge.py']\nname = 'edge'\n{keys}"
+    (tmp_path / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
+    return Farm(tmp_path / "home", tmp_path)
+
+
+@pytest.mark.core_cases("late")
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        pytest.param({"reply": "'fine'"}, "begins with 'fine'", id="malformed"),
+        pytest.param({"reply": "'ok sz'", "after": 20}, "the word 'sz'", id="late"),
+        pytest.param({"reply": "'ok x' + '00' * 60_000_000"}, "more than 96 MiB", id="oversized"),
+        pytest.param({"greeting": "fuzzfarm 2 c normalize"}, "protocol version 2", id="version"),
+        pytest.param({"greeting": "fuzzfarm 1 c parse"}, "needs normalize", id="operation"),
+        pytest.param({"keys": "linear = true"}, "only Python code", id="feature"),
+        pytest.param({"keys": "build = 1"}, "build = 1 has the wrong type", id="setting"),
+    ],
+)
+def test_a_mistake_gives_one_clear_error_and_no_crash(tmp_path, options, message):
+    farm = scripted(tmp_path, **options)
+    done = farm.fuzz("run", "sql:total", "--executions", "200", "--jobs", "1")
+    output = done.stdout + done.stderr
+    assert (done.code, farm.crashes, "Traceback" in output) == (2, {}, False), output
+    assert message in output
+    assert done.stdout.count(message) <= 1

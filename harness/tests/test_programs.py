@@ -1,0 +1,218 @@
+"""Programs in other languages as the subjects of the eight targets, from `fuzz new` on."""
+
+import subprocess
+import tomllib
+
+import pytest
+
+from fuzzfarm.harness.tests import programs
+from fuzzfarm.harness.tests.programs import replace
+
+pytestmark = pytest.mark.integration
+
+ONE_JOB = ("--jobs", "1", "--all")
+
+
+def by_language(library):
+    return library.language
+
+
+def run(farm, selection, executions):
+    return farm.fuzz("run", selection, "--executions", str(executions), *ONE_JOB)
+
+
+def found(farm, selection, crashes=1):
+    """Search until a crash is confirmed, and return the reports of all."""
+    farm.hunt("run", selection, "--minutes", "4", *ONE_JOB, crashes=crashes)
+    assert len(farm.crashes) >= crashes
+    return [farm.triage("show", crash).stdout for crash in farm.crashes]
+
+
+def session_of(farm):
+    """Return the statements of the first crash."""
+    record, *_ = farm.crashes.values()
+    return [step["code"] for step in record["example"]["failure"]["demonstration"]["session"]]
+
+
+def pasted(farm, library, statements):
+    """Put statements in the place of the glue's main loop, run them, and return the process."""
+    (entry,) = tomllib.loads((farm.project / "pyproject.toml").read_text())["tool"]["fuzzfarm"][
+        "subjects"
+    ].values()
+    (glue,) = (
+        file
+        for file in farm.project.rglob("*")
+        if file.suffix in (".rs", ".go", ".c", ".mjs") and "FUZZFARM_REPLIES" in file.read_text()
+    )
+    body = "\n".join(statements)
+    old, new = {
+        "rust": ("fn main() {", f"fn main() {{\n{body}\n}}\nfn serve() {{"),
+        "go": ("func main() {", f"func main() {{\n{body}\n}}\nfunc serve() {{"),
+        "c": ("int main(void) {", f"int main(void) {{\n{body}\n_Exit(0);"),
+        "javascript": ("const requests =", f"{body}\nprocess.exit(0);\nconst requests ="),
+    }[library.language]
+    replace(glue, old, new)
+    options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
+    build = subprocess.run(entry.get("build", "true"), shell=True, check=False, **options)
+    assert build.returncode == 0, build.stderr
+    return subprocess.run(entry["command"], check=False, **options)
+
+
+@pytest.mark.core_cases("go")
+@pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
+def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fix(
+    tmp_path, library
+):
+    farm = programs.project_of(tmp_path, library)
+    source = farm.project / library.file
+    done = run(farm, "sql:literals", 30)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+    assert "tested your code" in done.stdout
+
+    replace(source, "0123456789", "")
+    done = run(farm, "sql:literals", 30)
+    assert done.code == 1
+    call = {
+        "go": 'normalize("SELECT a FROM t WHERE b = 12345")\n',
+        "c": 'fuzz_normalize(FUZZ_DATA("SELECT a FROM t WHERE b = 12345"));\n',
+    }.get(library.language, 'normalize("SELECT a FROM t WHERE b = 12345");\n')
+    assert f'{call}  // returns "SELECT a FROM t WHERE b = 12345"' in done.stdout
+    assert "fuzz_sql.normalize: the digest reveals a number" in done.stdout
+    crash = next(name for name, it in farm.crashes.items() if "a number" in str(it))
+    assert f"triage keep {crash}" in farm.triage("export", crash, "--format", "pytest").line
+
+    leaking = source.read_text()
+    source.write_text(library.source)
+    verified = farm.triage("verify", crash)
+    assert (verified.code, "fixed" in verified.stdout) == (0, True), verified.stdout
+    assert farm.triage("keep", crash).code == 0
+    source.write_text(leaking)
+    assert farm.fuzz("run", "sql:literals", "--executions", "0").code == 1
+    assert farm.wait_until_alone(30) == []
+
+
+@pytest.mark.core_cases("c")
+@pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
+def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted(tmp_path, library):
+    farm = programs.project_of(tmp_path, library)
+    arguments = "sql, size" if library.language == "c" else "sql"
+    replace(farm.project / library.file, "// further calls", f"check_order({arguments});")
+    done = run(farm, "sql:total", 200)
+    assert done.code == 1, done.stdout
+    assert len(farm.crashes) == 1
+    line = next(at for at, it in enumerate(library.source.splitlines(), 1) if '"ORDER"' in it)
+    assert "check_order" in done.stdout
+    assert f"raised at {library.file}:{line}: " in done.stdout
+    assert "200 executions" in done.stdout
+    again = pasted(farm, library, session_of(farm))
+    assert (again.returncode != 0, "check_order" in again.stderr) == (True, True)
+    assert farm.wait_until_alone(30) == []
+
+
+@pytest.mark.parametrize(("function", "kind"), [("spin", "hang"), ("grow", "memory")])
+@pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
+def test_a_hang_and_too_much_memory_are_named_after_their_function(
+    tmp_path, library, function, kind
+):
+    farm = programs.project_of(tmp_path, library)
+    arguments = "sql, size" if library.language == "c" else "sql"
+    replace(farm.project / library.file, "// further calls", f"{function}({arguments});")
+    replace(farm.project / "pyproject.toml", "command =", limits(library) + "command =")
+    (report,) = found(farm, "sql:literals")
+    (record,) = farm.crashes.values()
+    assert record["example"]["failure"]["kind"] == kind
+    assert f"{function}" in record["example"]["title"]
+    assert f" at {library.file}:" in report
+    assert "LIMIT" in "".join(session_of(farm))
+    assert farm.wait_until_alone(30) == []
+
+
+def limits(library):
+    separator = ", " if library.language == "javascript" else "\n"
+    return f"memory-mib = 256{separator}call-seconds = 0.5{separator}"
+
+
+def test_each_panic_and_an_overflow_of_the_stack_are_crashes_of_their_own(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
+    calls = 'check_order(sql);\n if sql.contains("1") { check_list(sql) }\n descend(sql);'
+    replace(farm.project / "src/lib.rs", "// further calls", calls)
+    for number, text in enumerate(("a ORDER", "b ORDER BY", "LIMIT 1", "c LIMIT 11", "LIMIT")):
+        (tmp_path / str(number)).write_text(text)
+    titles = []
+    for number in range(5):
+        done = farm.fuzz("replay", str(tmp_path / str(number)), "sql:total")
+        assert done.code == 1, done.stderr
+        titles.append(next(filter(lambda it: " in " in it, done.stdout.splitlines())))
+    names = ("check_order", "check_order", "check_list", "check_list", "descend")
+    assert all(name in title for name, title in zip(names, titles, strict=True)), titles
+
+
+FAULTS = {
+    "resp": (programs.RESP, "return number, used", "return int32(number), used", 'parse([]byte(":'),
+    "resp-parser": (programs.RESP_PARSER, "this.at + size + 2)", "this.at + size)", "parser.feed("),
+    "path": (programs.PATH, "`${root}/`", "root", 'resolve("/tmp/site/www", "/../www_private/'),
+    "mysql": (programs.MYSQL, "4 + *size", "3 + *size", "overflow in fuzz_read_packet"),
+    "wasm": (programs.WASM, r"\x01\0\0\0", "", r'load(b"\x00asm'),
+    "gossip": (programs.GOSSIP, "< 5000", "< 5e9", '// cluster.kill("'),
+    "scheduler": (programs.SCHEDULER, "this.jobs.delete(name);", "", "scheduler.runDue();"),
+    "next-time": (programs.NEXT_TIME, "+ MINUTE_MS;", ";", "which is 20"),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_each_target_passes_correct_code_and_shows_a_fault_as_calls(tmp_path, name):
+    library, right, wrong, shown = FAULTS[name]
+    farm = programs.project_of(tmp_path, library)
+    done = run(farm, library.target, 10)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+    replace(farm.project / library.file, right, wrong)
+    reports = found(farm, library.target)
+    assert any(shown in report for report in reports), reports
+
+
+@pytest.mark.parametrize("library", programs.STORES, ids=by_language)
+def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
+    farm = programs.project_of(tmp_path, library)
+    done = run(farm, "kv", 20)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+    assert "set-ttl" in done.stdout
+    replace(farm.project / library.file, "1 * ttl_ms", "2 * ttl_ms")
+    reports = found(farm, "kv")
+    assert " s later" in reports[0]
+    assert pasted(farm, library, session_of(farm)).returncode == 0
+
+
+def test_the_calls_before_the_crash_of_an_object_are_reduced(tmp_path):
+    farm = programs.project_of(tmp_path, programs.KV_IN_RUST)
+    check = "assert!(self.0.remove(key).is_none() || was_there);"
+    replace(farm.project / "src/lib.rs", "self.0.remove(key);", check)
+    (report,) = found(farm, "kv")
+    assert "panic in Store::delete" in report
+    calls = [line.partition("(")[0] for line in session_of(farm) if "set_time" not in line]
+    assert calls == ["let mut store = Store::new", "store.set_with_ttl", "store.delete"]
+    assert "Store::delete" in pasted(farm, programs.KV_IN_RUST, session_of(farm)).stderr
+
+
+def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_path):
+    farm = programs.project_of(tmp_path, programs.RESP)
+    assert farm.fuzz("run", "resp", "--save", "--executions", "20", *ONE_JOB).code == 0
+    settings = tomllib.loads((farm.project / "pyproject.toml").read_text())
+    entry = settings["tool"]["fuzzfarm"]["subjects"]["resp"]
+    assert entry["command"] == ["fuzz/bin/fuzz_resp"]
+    assert (entry["shape"], entry["max-depth"]) == ("parse(bytes) -> value, count", 100)
+    assert not {"code", "linear"} & entry.keys()
+    replace(farm.project / "keel.go", "depth > 100", "depth > 200")
+    assert "deep" in found(farm, "resp")[0]
+
+
+def test_an_instrumented_program_guides_the_search(tmp_path):
+    from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
+
+    farm = programs.project_of(tmp_path, programs.SQL_IN_C)
+    hidden = 'if (!strncmp(sql, "zebrafinches", 12)) abort();'
+    replace(farm.project / "keel.c", "// further calls", hidden)
+    build = f"{COMMANDS['GCC']} && $CC $CFLAGS -I. -o keel fuzz/fuzz_sql.c $LDFLAGS"
+    entry = f"command = ['./keel']\nbuild = '''{build}'''"
+    (farm.project / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
+    (report,) = found(farm, "sql:total")
+    assert 'FUZZ_DATA("zebrafinches' in report
