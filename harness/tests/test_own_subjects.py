@@ -4,12 +4,10 @@ import json
 import pathlib
 import re
 import shlex
-import subprocess
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, git
-from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/test-your-own-parser.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
@@ -233,7 +231,6 @@ def test_an_outline_becomes_an_adapter(farm):
 
 @pytest.mark.integration
 def test_the_guide_works_as_it_is_written(farm):
-    require("go")
     printed = ""
     for language, name, content in BLOCK.findall(GUIDE.read_text(encoding="utf-8")):
         if name:
@@ -241,13 +238,8 @@ def test_the_guide_works_as_it_is_written(farm):
         elif language == "text":
             assert [line for line in content.splitlines() if line not in printed] == []
         for line in content.splitlines() if language == "sh" else ():
-            program, *arguments = shlex.split(line, comments=True)
-            if program == "go":
-                subprocess.run([program, *arguments], cwd=farm.project, check=True)
-                continue
+            _, *arguments = shlex.split(line, comments=True)
             done = farm.fuzz(*arguments, "--jobs", "1")
             assert done.code == 1
             printed = done.stdout
-    # The second function is the Go program, which must have answered instead of dying.
-    assert "adapter.normalize: the digest " in printed
-    assert "AssertionError" not in printed
+    assert "digests.normalize: the digest " in printed

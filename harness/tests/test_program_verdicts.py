@@ -36,6 +36,12 @@ def test_a_failed_build_is_not_tested_although_an_old_program_is_there(farm):
     assert "tested 0 of 1" in done.stdout
 
 
+def test_a_compiled_program_without_a_build_gets_a_remark(farm):
+    assert "today's source" not in farm.fuzz("run", "sql:total", *SHORT).stdout
+    replace(farm.project / "pyproject.toml", "build = ", "# build = ")
+    assert "today's source" in farm.fuzz("run", "sql:total", *SHORT).stdout
+
+
 def test_a_failed_build_stops_no_other_subject_and_fixes_no_crash(farm):
     replace(farm.project / "keel.c", DIGITS, "")
     assert farm.fuzz("run", "sql:literals", *SHORT).code == 1

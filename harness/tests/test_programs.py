@@ -1,5 +1,6 @@
 """Programs in other languages as the subjects of the eight targets, from `fuzz new` on."""
 
+import shlex
 import subprocess
 import tomllib
 
@@ -7,6 +8,8 @@ import pytest
 
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.programs import replace
+from fuzzfarm.harness.tests.test_own_subjects import BLOCK, GUIDE
+from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
 
 pytestmark = pytest.mark.integration
 
@@ -206,8 +209,6 @@ def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_p
 
 
 def test_an_instrumented_program_guides_the_search(tmp_path):
-    from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
-
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
     hidden = 'if (!strncmp(sql, "zebrafinches", 12)) abort();'
     replace(farm.project / "keel.c", "// further calls", hidden)
@@ -216,3 +217,26 @@ def test_an_instrumented_program_guides_the_search(tmp_path):
     (farm.project / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
     (report,) = found(farm, "sql:total")
     assert 'FUZZ_DATA("zebrafinches' in report
+
+
+def test_the_guide_works_as_it_is_written(tmp_path):
+    farm = programs.empty_project(tmp_path, "go")
+    printed = ""
+    guide = GUIDE.with_name("test-another-language.md").read_text(encoding="utf-8")
+    for language, name, content in BLOCK.findall(guide):
+        if language == "diff":
+            for hunk in content.split("@@\n"):
+                lines = hunk.splitlines(keepends=True)
+                old, new = ("".join(it[1:] for it in lines if it[0] != sign) for sign in "+-")
+                replace(farm.project / name, old, new)
+        elif name:
+            (farm.project / name).write_text(content)
+        elif language == "toml":
+            assert content in (farm.project / "pyproject.toml").read_text()
+        elif language == "text":
+            assert [line for line in content.splitlines() if line not in printed] == [], printed
+        elif language == "sh":
+            done = farm.fuzz(*shlex.split(content, comments=True)[1:])
+            assert done.code == int("exits with code 1" in content), done.stderr
+            printed = done.stdout
+    assert farm.crashes

@@ -53,7 +53,7 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
     elif not pushed.there:
         click.echo(
             f"{store.root} has no corpus: a run keeps only the inputs that reach new code, and "
-            "none for a cluster",
+            "none for a cluster or for a program without coverage",
             err=True,
         )
     if as_json:

@@ -215,6 +215,8 @@ def _load(job: Job) -> _Outcome:
     # Building a native target or installing a pinned release would take minutes.
     if item.version or not job.usual_engine.is_python or item.check.needs_full_name:
         return _Outcome()
+    if item.program is not None and item.program.build:
+        return _Outcome()
     try:
         with temporary_folder("fuzzfarm-doctor-") as scratch:
             answer = single_task.run(job, [_LOAD_CHECK], [], scratch, LOAD_LIMIT_S)

@@ -19,6 +19,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 
 _PROGRAM: Final = "fuzzfarm.harness.workers.analysis.survey"
 GRACE_S: Final = deadlines.scaled(60.0)
@@ -54,6 +55,8 @@ def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> Survey
 
 def key_of(failure: Failure) -> str:
     """Return the key of a violation, or the name of an exception's class."""
+    if failure.server:  # a trial sees only the class of a program's crash
+        return ProgramCrash.__name__
     return failure.about or failure.type.rpartition(".")[2]
 
 

@@ -55,7 +55,7 @@ class Node(RemoteObject):
         """Return the messages to send."""
         return self._call("tick")
 
-    def receive(self, data: bytes, sender: str) -> object:
+    def receive(self, data: bytes | str, sender: str) -> object:
         """Return the replies to a message. A node may have sent that as text."""
         return self._call("receive", sender, data.encode() if isinstance(data, str) else data)
 

@@ -82,7 +82,7 @@ class Connection:
         self._open_pipes()
         try:
             self._spawn()
-            self.greeting = wire.greeting_in(self.exchange(b"", START_S))
+            self.greeting = wire.greeting_in(self._line(b"", START_S))
         except starting.NotStarted as problem:
             raise self._not_started(f"{problem.cause}: {problem.fix}") from None
         except ProgramCrash as crash:
@@ -115,7 +115,11 @@ class Connection:
 
         Raise ProgramCrash, MalformedError or Undecided. The caller then has to stop the program.
         """
-        self._log_start, self.used_s = self._tree.log.size(), 0.0
+        self._log_start = self._tree.log.size()
+        return self._line(request, limit_s)
+
+    def _line(self, request: bytes, limit_s: float) -> bytes:
+        self.used_s = 0.0
         watch = _Watch(self._tree)
         unsent = self._send(memoryview(request))
         chunks: list[bytes] = []
@@ -171,6 +175,7 @@ class Connection:
         as_server = ServerSettings(
             settings.name, project=settings.project, memory_mib=4 * settings.memory_mib
         )
+        self._log_start = self._tree.log.size()
         starting.spawn(self._tree, as_server, (command, variables), stdout=os.devnull)
 
     def _send(self, data: memoryview) -> memoryview:

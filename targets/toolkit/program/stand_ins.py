@@ -55,10 +55,11 @@ class Remote:
         declared = self.interface.stand_in
         if isinstance(declared, type) and issubclass(declared, RemoteObject):
             return type(self.interface.name.title(), (RemoteObject,), declared._members(self))
+        passing: Callable[..., object] = self.interface.stand_in
 
         @functools.wraps(declared)
         def function(*arguments: object, **keywords: object) -> object:
-            return declared(self, *arguments, **keywords)
+            return passing(self, *arguments, **keywords)
 
         _, *parameters = inspect.signature(declared).parameters.values()
         vars(function)["__signature__"] = inspect.Signature(parameters)
@@ -72,6 +73,8 @@ class RemoteObject:
     """An object in a program. A subclass has a method of the same name for each operation."""
 
     _remote: ClassVar[Remote]
+    _start: int
+    """The run of the program that has this object."""
 
     @classmethod
     def _members(cls, remote: Remote) -> dict[str, object]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pathlib
 import sys
 import types
 from collections.abc import Mapping, Sequence
@@ -10,7 +11,8 @@ from typing import Any
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit import remarks, resource
+from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.program import calling, languages, settings
 from fuzzfarm.targets.toolkit.program.operations import Interface
@@ -39,6 +41,8 @@ class ProgramCode(Code):
         module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)
         setattr(module, program.name, types.SimpleNamespace(**{self.interface.name: self.function}))
         resource.every = resource.NEVER  # only the stand-in would be measured
+        if not program.build and _is_compiled(program):
+            remarks.unchecked("whether the program has today's source", 'build = "COMMAND"')
 
     def rejection(self, error: Exception) -> Rejection | None:
         """Return the rejection that an exception amounts to. The program's reply states that."""
@@ -68,6 +72,11 @@ def code_of(record: Mapping[str, Any]) -> Code:
     """Return the code that the settings of a subject describe, in Python or in a program."""
     program = settings.in_record(record)
     return Code(record) if program is None else ProgramCode(record, program)
+
+
+def _is_compiled(program: ProgramSettings) -> bool:
+    file = pathlib.Path(program.project, program.file)
+    return file.is_relative_to(program.project) and elf.read(file) is not None
 
 
 def _interface(

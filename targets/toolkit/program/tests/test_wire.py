@@ -1,0 +1,81 @@
+"""The lines of the protocol, and the reference that describes them."""
+
+import contextlib
+import math
+import pathlib
+import re
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.toolkit.program import settings, wire
+from fuzzfarm.targets.toolkit.program.wire import MalformedError, Request, Status
+from fuzzfarm.targets.toolkit.references import load
+
+PAGE = pathlib.Path(__file__).resolve().parents[4] / "docs/reference/programs.md"
+TARGETS = ("sql", "resp", "path", "mysql", "wasm", "kv", "gossip", "scheduler")
+
+
+@given(st.lists(st.text() | st.binary() | st.integers()))
+def test_a_reply_reads_the_words_of_a_request(arguments):
+    _, _, *words = Request("call", 0, tuple(arguments)).line().split()
+    assert wire.reply_in(b" ".join([b"ok [", *words, b"]"])) == (Status.OK, arguments)
+
+
+@given(
+    st.lists(st.sampled_from([b"ok", b"reject", b"[", b"]", b"s6", b"x", b"e61", b"-", b"\xff"]))
+)
+def test_any_line_is_a_reply_or_malformed(words):
+    with contextlib.suppress(MalformedError):
+        assert wire.reply_in(b" ".join(words)).status.value == words[0]
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        (b"", "begins with ''"),
+        (b"ok", "has 0 values"),
+        (b"ok 1 2", "has 2 values"),
+        (b"ok [ 1", r"a \[ without"),
+        (b"ok 1 ]", r"a \] without"),
+        (b"ok s6", "'s6', which is no value"),
+        (b"reject 1", "no string after reject"),
+    ],
+)
+def test_a_malformed_reply_names_its_flaw(line, reason):
+    with pytest.raises(MalformedError, match=reason):
+        wire.reply_in(line)
+
+
+def test_each_language_s_spelling_of_a_float_is_read():
+    *finite, last = wire.reply_in(b"ok [ +1.5e+00 -0.0 inf +Inf -Infinity NaN ]").value
+    assert finite == [1.5, 0.0, math.inf, math.inf, -math.inf]
+    assert math.isnan(last)
+
+
+def test_a_reply_may_be_nested_beyond_the_limit_of_recursion():
+    value = wire.reply_in(b"ok " + b"[ " * 50_000 + b"] " * 50_000).value
+    depth = 1
+    while value:
+        value, depth = value[0], depth + 1
+    assert depth == 50_000
+
+
+def test_the_example_in_the_reference_is_valid():
+    first, *replies = re.findall(r"(?m)^< (.*)", PAGE.read_text())
+    assert "normalize" in wire.greeting_in(first.encode()).operations
+    assert [wire.reply_in(line.encode()).value for line in replies] == ["SELECT ?", None, "no"]
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_the_reference_has_each_operation_and_marks_the_optional_ones(target):
+    text = PAGE.read_text().partition("## Operations")[2]
+    for interface in load(f"fuzzfarm.targets.{target}.subjects.program:INTERFACES"):
+        for operation in interface.operations:
+            assert f"`{operation.name}`" in text
+            assert (f"*`{operation.name}`*" in text) == operation.is_optional
+
+
+def test_the_reference_has_each_key():
+    assert [key for key in settings.KEYS if f"| `{key}` |" not in PAGE.read_text()] == []
