@@ -1,5 +1,6 @@
 """Programs in other languages as the subjects of the eight targets, from `fuzz new` on."""
 
+import dataclasses
 import shlex
 import subprocess
 import tomllib
@@ -7,8 +8,9 @@ import tomllib
 import pytest
 
 from fuzzfarm.harness.tests import programs
+from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.harness.tests.programs import replace
-from fuzzfarm.harness.tests.test_own_subjects import BLOCK, GUIDE
+from fuzzfarm.harness.tests.test_own_subjects import BLOCK
 from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
 
 pytestmark = pytest.mark.integration
@@ -61,7 +63,6 @@ def pasted(farm, library, statements):
     return subprocess.run(entry["command"], check=False, **options)
 
 
-@pytest.mark.core_cases("go")
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
 def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fix(
     tmp_path, library
@@ -90,7 +91,8 @@ def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fi
     assert (verified.code, "fixed" in verified.stdout) == (0, True), verified.stdout
     assert farm.triage("keep", crash).code == 0
     source.write_text(leaking)
-    assert farm.fuzz("run", "sql:literals", "--executions", "0").code == 1
+    fresh = dataclasses.replace(farm, home=tmp_path / "another")
+    assert crash in run(fresh, "sql:literals", 1).stdout
     assert farm.wait_until_alone(30) == []
 
 
@@ -106,7 +108,7 @@ def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted
     line = next(at for at, it in enumerate(library.source.splitlines(), 1) if '"ORDER"' in it)
     assert "check_order" in done.stdout
     assert f"raised at {library.file}:{line}: " in done.stdout
-    assert "200 executions" in done.stdout
+    assert "because the execution limit was reached" in done.stdout
     again = pasted(farm, library, session_of(farm))
     assert (again.returncode != 0, "check_order" in again.stderr) == (True, True)
     assert farm.wait_until_alone(30) == []
@@ -222,7 +224,7 @@ def test_an_instrumented_program_guides_the_search(tmp_path):
 def test_the_guide_works_as_it_is_written(tmp_path):
     farm = programs.empty_project(tmp_path, "go")
     printed = ""
-    guide = GUIDE.with_name("test-another-language.md").read_text(encoding="utf-8")
+    guide = (ROOT / "docs/guides/test-another-language.md").read_text(encoding="utf-8")
     for language, name, content in BLOCK.findall(guide):
         if language == "diff":
             for hunk in content.split("@@\n"):

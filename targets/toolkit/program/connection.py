@@ -124,7 +124,7 @@ class Connection:
         unsent = self._send(memoryview(request))
         chunks: list[bytes] = []
         size = 0
-        while not chunks or b"\n" not in chunks[-1]:
+        while True:
             ready = dict(self._events.poll(LOOK_MS))
             if self._requests in ready:
                 unsent = self._send(unsent)
@@ -135,6 +135,8 @@ class Connection:
                     raise self._death()
                 if size > wire.MOST_REPLY_BYTES:
                     raise wire.MalformedError(f"has more than {wire.MOST_REPLY_BYTES >> 20} MiB")
+                if b"\n" in chunks[-1]:
+                    break
             if not ready or watch.is_due():
                 self._look(watch, limit_s)
         line, _, rest = b"".join(chunks).partition(b"\n")
