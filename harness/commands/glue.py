@@ -22,7 +22,7 @@ FOLDER: Final = "fuzz"
 _BINARIES: Final = "bin"
 """The folder below `FOLDER` for the programs of the languages that have no place of their own."""
 _COLUMNS: Final = 100
-_C_FLAGS: Final = "-g -O1 -fsanitize=address,undefined -fno-omit-frame-pointer -I."
+_C_FLAGS: Final = "-g -O1 -fsanitize=address,undefined -fno-omit-frame-pointer -fno-inline -I."
 
 
 class Syntax(NamedTuple):

@@ -165,3 +165,20 @@ def test_a_mistake_gives_one_clear_error_and_no_crash(tmp_path, options, message
     assert (done.code, farm.crashes, "Traceback" in output) == (2, {}, False), output
     assert message in output
     assert done.stdout.count(message) <= 1
+
+
+@pytest.mark.parametrize(
+    ("fault", "title"),
+    [("abort();", "ABRT in normalize"), ("for (;;) size++;", "hang in normalize")],
+)
+def test_a_program_that_fails_on_its_sample_is_a_crash_on_first_contact(farm, fault, title):
+    replace(farm.project / "keel.c", "// further calls", fault)
+    done = farm.fuzz("run", "sql:total", "--executions", "2", "--jobs", "1")
+    assert (done.code, title in done.stdout) == (1, True), done.stdout
+    assert 'fuzz_normalize(FUZZ_DATA("SELECT a FROM t WHERE b = 1"));' in done.stdout
+
+
+def test_an_answer_of_another_kind_names_the_task(tmp_path):
+    done = scripted(tmp_path, reply="'ok 7'").fuzz("run", "sql:total", *SHORT)
+    assert done.code == 2
+    assert "returns 7. Its task is this: Return the statement without" in done.stdout

@@ -18,6 +18,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcr
 from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
 from fuzzfarm.targets.toolkit import calls
+from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
 from fuzzfarm.targets.toolkit.references import load
 
 MUTATIONS: Final = 600
@@ -89,6 +90,8 @@ class SubjectResults:
                     run()
             except time_limit.TooLongError:
                 result["has_failed"] = result["hangs"] = True
+            except ProgramCrash as crash:
+                result["has_failed"], result["hangs"] = True, crash.cause is not Cause.DIED
             except Exception:  # the recorded calls show any error of the code
                 result["has_failed"] = True
 

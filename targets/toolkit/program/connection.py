@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import pathlib
 import select
@@ -69,7 +68,7 @@ class Connection:
         """The process that answers, which may be the descendant of a wrapper. 0 if none runs."""
         self.greeting = wire.Greeting("", frozenset(), is_forward_only=False)
         self.used_s = 0.0
-        """The time that the last call has taken, apart from its first `LOOK_MS`."""
+        """The time that the last call has taken after the first look at it."""
         self.is_brief = False
         """Whether the running program reports a crash without symbols."""
         self.most_growth_mib = settings.memory_mib
@@ -120,14 +119,26 @@ class Connection:
 
     def _line(self, request: bytes, limit_s: float) -> bytes:
         self.used_s = 0.0
-        watch = _Watch(self._tree)
         unsent = self._send(memoryview(request))
-        chunks: list[bytes] = []
-        size = 0
+        first = b""
+        if not unsent and self._events.poll(LOOK_MS):
+            first = os.read(self._replies, _CHUNK_BYTES)
+        # Nearly all calls end here, without the cost of watching them.
+        data = first if b"\n" in first else self._awaited(first, unsent, limit_s)
+        line, _, rest = data.partition(b"\n")
+        if rest:
+            raise wire.MalformedError("has more lines than one for each request")
+        return line
+
+    def _awaited(self, first: bytes, unsent: memoryview, limit_s: float) -> bytes:
+        """Send the rest of a request, and return the data up to the chunk with a line break."""
+        watch, chunks, size = _Watch(self._tree), [first], len(first)
+        if unsent:
+            self._events.register(self._requests, select.POLLOUT)
         while True:
             ready = dict(self._events.poll(LOOK_MS))
-            if self._requests in ready:
-                unsent = self._send(unsent)
+            if self._requests in ready and not (unsent := self._send(unsent)):
+                self._events.unregister(self._requests)
             if self._replies in ready:
                 chunks.append(os.read(self._replies, _CHUNK_BYTES))
                 size += len(chunks[-1])
@@ -139,10 +150,9 @@ class Connection:
                     break
             if not ready or watch.is_due():
                 self._look(watch, limit_s)
-        line, _, rest = b"".join(chunks).partition(b"\n")
-        if rest or unsent:
-            raise wire.MalformedError("has more lines than one for each request")
-        return line
+        if unsent:
+            raise wire.MalformedError("has come before the end of the request")
+        return b"".join(chunks)
 
     def _open_pipes(self) -> None:
         # New pipes have no data of an earlier run.
@@ -182,12 +192,10 @@ class Connection:
 
     def _send(self, data: memoryview) -> memoryview:
         """Write as much as the pipe takes, and return the rest."""
-        if not data:
+        try:
+            return data[os.write(self._requests, data) :]
+        except BlockingIOError:
             return data
-        with contextlib.suppress(BlockingIOError):
-            data = data[os.write(self._requests, data) :]
-        self._events.register(self._requests, select.POLLOUT if data else 0)
-        return data
 
     def _look(self, watch: _Watch, limit_s: float) -> None:
         """Raise the outcome of a call that is not going to end well."""
