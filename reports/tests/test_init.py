@@ -10,6 +10,7 @@ import yaml
 
 from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.reports.tests.player import filled
 from fuzzfarm.reports.tests.runner.projects import HARNESS, PACKAGE, PROPERTY
 from fuzzfarm.reports.tests.runner.workflows import shown_in
 from fuzzfarm.reports.workflows import address, templates
@@ -108,9 +109,86 @@ def test_a_subfolder_is_rejected(init, monkeypatch):
 
 def test_selections_reach_the_action_unchanged():
     selections = ["my tests/#1, é.py", "shop:make()", "*@reference"]
-    workflow = yaml.safe_load(templates.workflow(ACTION, selections, ["make"], is_matrix=False))
+    steps = [templates.Step("make")]
+    workflow = yaml.safe_load(templates.workflow(ACTION, selections, steps, is_matrix=False))
     _, setup, action = workflow["jobs"]["fuzz"]["steps"]
     assert (setup, shlex.split(action["with"]["select"])) == ({"run": "make"}, selections)
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "true",
+        "cargo build --example sql",
+        "echo a: b # c",
+        "[ -d out ] || mkdir out",
+        "cd 'é 🦀'\n\n  # a: b\nmake \\\n  all",
+        "cat <<E\n\tindented\x85\r\nE",
+        "echo '${{ github.token }}' <SELECT>",
+        "echo '${{ github.token }}'\nmake",
+    ],
+)
+def test_a_command_reaches_the_shell_unchanged(script):
+    text = templates.workflow(ACTION, ["sql"], [templates.Step(script)], is_matrix=False)
+    _, step, _ = yaml.safe_load(text)["jobs"]["fuzz"]["steps"]
+    assert filled(step["run"], {}) == script
+
+
+def write_programs(*entries, files=()):
+    table = "\n".join(["[tool.fuzzfarm.subjects]", *entries])
+    pathlib.Path("pyproject.toml").write_text(table)
+    for file in map(pathlib.Path, files):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text("{}")
+
+
+def commands_by_job():
+    """Return the steps between the checkout and the action, for each job that has any."""
+    jobs = yaml.safe_load(WORKFLOW.read_text())["jobs"]
+    return {name: job["steps"][1:-1] for name, job in jobs.items() if job["steps"][2:]}
+
+
+@pytest.mark.parametrize(("options", "jobs"), [([], ["fuzz"]), (["--matrix"], ["gate", "fuzz"])])
+def test_each_build_runs_once_in_the_jobs_that_fuzz(init, options, jobs):
+    write_programs(
+        'sql = { command = ["target/debug/sql"], build = "cargo build" }',
+        'path = { command = ["target/debug/path"], build = "cargo build" }',
+        """kv = { command = ["bin/kv"], build = 'go test -c -o "$FUZZ_PROJECT/bin/kv"' }""",
+    )
+    code, out, _ = init(*options)
+    assert code == 0
+    assert "if the runner lacks Go 1.25 or newer, Rust 1.82 or newer, add a step" in out
+    cargo = {"run": "cargo build", "continue-on-error": True}
+    go = cargo | {
+        "run": 'go test -c -o "$FUZZ_PROJECT/bin/kv"',
+        "env": {"FUZZ_PROJECT": "${{ github.workspace }}"},
+    }
+    assert commands_by_job() == {job: [cargo, go] for job in jobs}
+
+
+@pytest.mark.parametrize(
+    ("build", "files", "commands", "has_advice"),
+    [
+        ("", [], [], False),
+        ("", ["web/package.json", "web/yarn.lock"], [], True),
+        ("", ["web/package.json", "web/package-lock.json"], [("npm ci", "web")], False),
+        (
+            "npm run build",
+            ["package.json", "package-lock.json", "web/package.json"],
+            [("npm ci", None), ("npm run build", None)],
+            False,
+        ),
+        ("npm ci && tsc", ["package.json", "package-lock.json"], [("npm ci && tsc", None)], False),
+    ],
+)
+def test_the_packages_of_a_node_program_are_installed(init, build, files, commands, has_advice):
+    entry = f'sql = {{ command = ["node", "web/fuzz/sql.mjs"], build = "{build}" }}'
+    write_programs(entry, files=files)
+    code, out, _ = init()
+    assert (code, "if the runner lacks node," in out) == (0, True)
+    assert ("if web/package.json has dependencies" in out) == has_advice
+    steps = commands_by_job().get("fuzz", [])
+    assert [(step["run"], step.get("working-directory")) for step in steps] == commands
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,12 @@ def shown(tmp_path: pathlib.Path) -> list[pathlib.Path]:
         for number, workflow in enumerate(shown_in(page), 1):
             path = folder / f"{page.parent.name}-{page.stem}-{number}.yml"
             path.write_text(workflow.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
-    matrix = templates.workflow(f"OWNER/fuzzfarm@{'0' * 40}", ["fuzz/"], ["make"], is_matrix=True)
+    setup = [
+        templates.Step("npm ci", "web"),
+        templates.Step('cd "$FUZZ_PROJECT"\nmake NAME="a: b" # builds', is_build=True),
+        templates.Step("grep -F '${{' Makefile", is_build=True),
+    ]
+    matrix = templates.workflow(f"OWNER/fuzzfarm@{'0' * 40}", ["fuzz/"], setup, is_matrix=True)
     (folder / "matrix.yml").write_text(matrix, encoding="utf-8")
     assert (folder / "guides-fuzz-every-night-1.yml").exists()
     return sorted(folder.iterdir())

@@ -16,7 +16,7 @@ from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.support.home import DEFAULT
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.reports.nightly.commands import matrix_jobs
-from fuzzfarm.reports.workflows import address, missing_steps, skill, templates
+from fuzzfarm.reports.workflows import address, missing_steps, programs, skill, templates
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM
@@ -108,14 +108,15 @@ def _workflow(
         )
     setup = []
     if any(clusters.entry_of(item.subject) for item in items):
-        setup.append(_NAMESPACES)
+        setup.append(templates.Step(_NAMESPACES))
+    setup += programs.steps([item.program for item in items if item.program], root)
     text = templates.workflow(action, selections, setup, is_matrix=is_matrix)
     if prints:
         click.echo(text, nl=False)
         return
     try:
         written = [path for path in (_write_workflow(text), _ignore_state()) if path]
-        _advise(items, action)
+        _advise(items, action, root)
     except OSError as error:
         raise FarmError(
             f"{error.filename} cannot be written: {error.strerror}; correct that, or use --print"
@@ -194,15 +195,16 @@ def _ignore_state() -> pathlib.Path | None:
     return IGNORE
 
 
-def _advise(items: Sequence[Selected], action: str) -> None:
+def _advise(items: Sequence[Selected], action: str, root: pathlib.Path) -> None:
     """Print what the user has to check before the first run."""
     requirements = {text for item in items for text in item.subject.requires}
-    if programs := [
-        text.removeprefix(PROGRAM) for text in requirements if text.startswith(PROGRAM)
-    ]:
-        click.echo(
-            f"if the runner lacks {', '.join(sorted(programs))}, add a step that installs it"
-        )
+    tools = {text.removeprefix(PROGRAM) for text in requirements if text.startswith(PROGRAM)}
+    own_programs = [item.program for item in items if item.program]
+    tools.update(programs.tools(own_programs))
+    if tools:
+        click.echo(f"if the runner lacks {', '.join(sorted(tools))}, add a step that installs it")
+    for line in programs.advice(own_programs, root):
+        click.echo(line)
     if not action.startswith("./"):
         click.echo(
             f"if {action.partition('@')[0]} is private, only private repositories can use it, once "
