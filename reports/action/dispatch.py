@@ -91,7 +91,7 @@ def _run(inputs: ActionInputs, arguments: list[str]) -> None:
         _set_outputs({"code": str(code), "upload": "true"})
         workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     else:
-        builds = bool(native.contents(inputs).native)
+        builds = native.contents(inputs).builds
         _fuzz(within_job_limit(inputs, os.environ, github.warn, builds=builds))
 
 

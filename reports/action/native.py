@@ -1,6 +1,6 @@
-"""Recognizes a selection of native targets, before the project is installed or imported.
+"""Recognizes a selection of native targets and programs, before the project is installed.
 
-Such a job needs no Python environment, and its builds are worth a cache entry.
+Such a job needs no Python environment, and the builds of native targets are worth a cache entry.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import click
 
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.limits import is_native
-from fuzzfarm.targets.discovery import attached_servers, project_code
+from fuzzfarm.targets.discovery import attached_servers, default_subjects, project_code
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.own_code import recognized
 from fuzzfarm.targets.discovery.project_targets import own_tests
@@ -26,6 +26,7 @@ from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 _PYTHON_TABLES: Final = frozenset(("targets", "functions", "apps"))
 _COMMAND_TABLES: Final = frozenset(("builds", "servers", "clusters"))
@@ -44,24 +45,44 @@ class SelectedCode:
     """Whether it has Python code, or anything that could not be recognized."""
     has_commands: bool = False
     """Whether the project has build or start commands, which may use its Python environment."""
+    builds: bool = False
+    """Whether the job compiles a target or a program, which is not part of its budget."""
 
 
 def contents(inputs: ActionInputs) -> SelectedCode:
     """Return what the job will run. The run itself reports any mistake in the selection."""
     try:
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
+        subjects = default_subjects.entries()
         given = inputs.arguments()
         words, has_other = given["selections"] or (), bool(given.get("pytest"))
         if words or has_other:
             texts = [text for word in words for text in _selections(word, table)]
         else:
             texts = _harnesses(table)
+            texts += [name for name in subjects if any(it.is_code for it in subjects[name])]
             has_other = bool(table.keys() & _PYTHON_TABLES or own_tests(asks_pytest=False))
     except (FarmError, click.ClickException):
         return SelectedCode()
-    native, has_commands = tuple(filter(is_native, texts)), bool(table.keys() & _COMMAND_TABLES)
-    has_python = has_other or len(native) < len(texts) or not (native or has_commands)
-    return SelectedCode(native, has_python, has_commands)
+    native = tuple(filter(is_native, texts))
+    programs = [it for text in texts if text not in native for it in _programs(text, subjects)]
+    has_programs = any(entry.program for entries in subjects.values() for entry in entries)
+    has_commands = has_programs or bool(table.keys() & _COMMAND_TABLES)
+    has_python = has_other or None in programs or not (native or has_commands)
+    builds = bool(native) or any(program and program.build for program in programs)
+    return SelectedCode(native, has_python, has_commands, builds)
+
+
+def _programs(
+    text: str, subjects: Mapping[str, Sequence[default_subjects.Entry]]
+) -> list[ProgramSettings | None]:
+    """Return the programs that a selection tests, and None for each of its other subjects."""
+    checks, _, subject = text.partition("@")
+    target = checks.partition(":")[0]
+    if subject:
+        entry = default_subjects.program_named(target, subject)
+        return [entry.program if entry else None]
+    return [entry.program for entry in subjects.get(target, ())] or [None]
 
 
 def _selections(word: str, table: Mapping[str, Any]) -> Sequence[str]:

@@ -50,7 +50,7 @@ class NightlyJob:
     thresholds: tuple[tuple[str, str], ...] = ()
     """Pairs of a scenario's name and the threshold that it must meet."""
     builds: bool = False
-    """Whether the job compiles its target, which is not part of its budget."""
+    """Whether the job compiles its target or its program, which is not part of its budget."""
     scale: float = 1.0
     """The factor for the sizes of suites."""
     is_report_only: bool = False
@@ -199,7 +199,10 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[NightlyJ
         fuzzed = [item for item in items if not item.check.needs_full_name]
         if fuzzed:
             selection = text.replace(pattern.target, target, 1)
-            yield NightlyJob(_named(selection), (selection,), minutes, _needs(fuzzed))
+            builds = any(item.program and item.program.build for item in fuzzed)
+            yield NightlyJob(
+                _named(selection), (selection,), minutes, _needs(fuzzed), builds=builds
+            )
         for item in items:
             if item.check.needs_full_name:
                 goals = tuple(item.check.goals().items())

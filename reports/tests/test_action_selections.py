@@ -22,6 +22,12 @@ GO = {
     "p/a_test.go": 'package p\nimport "testing"\nfunc FuzzA(f *testing.F) { f.Fuzz(nil) }\n',
 }
 SERVER = {"pyproject.toml": '[tool.fuzzfarm.servers.mine]\ntarget = "wire"\ncommand = ["./a"]\n'}
+PROGRAMS = """[tool.fuzzfarm.subjects]
+sql = { command = ["target/debug/examples/sql"], build = "cargo build --example sql" }
+path = { command = ["node", "fuzz/path.mjs"] }
+"""
+PROGRAM = {"pyproject.toml": PROGRAMS}
+MIXED = {"pyproject.toml": f'{PROGRAMS}resp = "mylib:parse"\n'}
 WORKFLOW = """
 jobs:
   fuzz:
@@ -56,6 +62,12 @@ def write(folder, files):
         ("./p:FuzzA", GO | TEST, False),
         ("./...", GO, False),
         ("wire@mine", SERVER | TEST, False),
+        ("", PROGRAM, False),
+        ("sql path:total", MIXED | TEST, False),
+        ("sql@program:sql", MIXED, False),
+        ("sql@reference", PROGRAM, True),
+        ("sql resp", MIXED, True),
+        ("", MIXED, True),
         ("", TEST, True),
         ("fuzz scripts", TEST, True),
         ("fuzz --pytest scripts", TEST, True),
@@ -93,6 +105,22 @@ def test_a_native_job_has_time_for_its_build(server):
     assert job.timeout_minutes == 10 + 15 + 60
     inputs = read({"FUZZFARM_MINUTES": "300"})
     assert within_job_limit(inputs, {}, print, builds=True).minutes == 360 - 15 - 60
+
+
+def test_only_a_program_with_a_build_gets_time_for_it(server):
+    write(server, PROGRAM)
+    planned = jobs.plan(discover(), jobs.NightlySettings(("sql", "path"), minutes=10))
+    assert [job.timeout_minutes for job in planned] == [10 + 15 + 60, 10 + 15]
+    selected = [native.contents(read({"FUZZFARM_SELECT": job.text})) for job in planned]
+    assert [code.builds for code in selected] == [True, False]
+
+
+def test_cargo_builds_a_program_where_its_command_expects_it(server, tmp_path):
+    write(server, PROGRAM)
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    selected = native.contents(inputs)
+    assert selected.native
+    assert "CARGO_TARGET_DIR" not in native.use_cache(inputs, selected, {})
 
 
 def test_the_gate_counts_a_lock_file_only_if_it_is_tracked(server):
