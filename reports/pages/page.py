@@ -40,10 +40,14 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.escaping import without_commands
 from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.toolkit.kinds import CODE
+from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import moment, safe
 
+_PROGRAM: Final = f"@{CODE}://{program_settings.MODULE}:"
+"""The text in the name of each job whose subject is a program."""
 MOST_BYTES: Final = 1_490_000
 RUNS_BYTES: Final = 500_000
 """Maximum size of the sections on targets, coverage, suites and history together."""
@@ -221,6 +225,7 @@ class Page:
         """Render the sections that follow the bugs, and draw the charts of the summary."""
         jobs, most = self._jobs, 32
         ends = [job.finished for run in self._runs for job in run.jobs.values()]
+        names = [name for run in self._runs for name in run.jobs]
         crashes = [bug.crash for bug in self._bugs]
         tests = runs.suites(jobs, self._registry, crashes)
         nights = [changes for changes in self._nights if changes.night.runs]
@@ -241,6 +246,7 @@ class Page:
             "history": [*by_night.history(nights)],
             "runs": self._runs,
             "has_only_clusters": {end.unit for end in ends if end} == {"schedule"},
+            "has_only_programs": bool(names) and all(_PROGRAM in name for name in names),
             "measurements": [(it, self._discloses(it)) for it in self._facts.measurements()],
             "wanted": self._wanted,
         }
