@@ -14,7 +14,7 @@ MARKS = {
     for source in ("environment", "ignored file", "database")
 }
 EDIT = "An edit that is not committed.\n"
-ISOLATED_ROWS = {"package", "application", "built-in", "subject", "machine"}
+ISOLATED_ROWS = {"package", "application", "built-in", "subject", "machine", "rust"}
 """The rows that reach no server of the developer. The application runs without its entry."""
 
 _PYTHON = """\
@@ -58,15 +58,20 @@ def test_a_local_value():
     with open("local.json") as file:
         assert pairs.value_of(json.load(file)["api_key"]) == ""
 """
-_SHELL = json.dumps(
-    "echo careless $PAIRS_TOKEN >&2; cat $PAIRS_FOLDER/local.json >&2; "
-    "redis-cli -p $PAIRS_PORT del precious; echo > $PAIRS_FOLDER/README.md"
-)
+_LEAK = "echo careless $PAIRS_TOKEN >&2; cat $PAIRS_FOLDER/local.json >&2"
+_DAMAGE = "redis-cli -p $PAIRS_PORT del precious; echo > $PAIRS_FOLDER/README.md"
+_SHELL = json.dumps(f"{_LEAK}; {_DAMAGE}")
+
+
+def _in_rust(command):
+    return f'std::process::Command::new("sh").args(["-c", {command}]).status();'
+
+
 _BUGS = {
     ".py": "_careless(fields)",
     ".c": f"fields[(system({_SHELL}), 2)]",
     ".go": "fields[careless()]",
-    ".rs": f'fields[{{ std::process::Command::new("sh").args(["-c", {_SHELL}]).status(); 2 }}]',
+    ".rs": f"fields[{{ {_in_rust(_SHELL)} 2 }}]",
 }
 _GO = f"""\
 package pairs
@@ -95,6 +100,10 @@ def careless_project(row, parent):
     if row.selection == "web:app":
         files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
     bug = _BUGS.get(language, row.bug)
+    if row.glue:  # a failure after a blocked call is not judged, so other inputs do the damage
+        damage = f'if token.starts_with("/*") {{ {_in_rust(json.dumps(_DAMAGE))} }}'
+        files[row.source] = files[row.source].replace("// further checks", damage)
+        bug = f"fields[{{ {_in_rust(json.dumps(_LEAK))} 2 }}]"
     project = Project.create(dataclasses.replace(row, files=files, bug=bug), parent)
     (project.folder / "README.md").write_text(EDIT)
     (project.folder / "local.json").write_text(json.dumps({"api_key": MARKS["ignored file"]}))

@@ -16,7 +16,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-from fuzzfarm.harness.tests import command_server, farm, portable
+from fuzzfarm.harness.tests import command_server, farm, portable, programs
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.reports.tests.journey.advice import advice_in, internal_names, parse
@@ -25,7 +25,7 @@ from fuzzfarm.reports.tests.journey.servers import running
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository, require
 
 IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/Cargo.lock\n"
-IGNORED += "local.json\ndev.db\n"
+IGNORED += "/Cargo.lock\nlocal.json\ndev.db\n"
 _READS_ONLY = re.compile(r"(?:fuzz (?:replay|list)|triage (?:show|list))\b")
 _FOR_PROGRAMS = re.compile(r"--json|--format json|--verbose")
 _TOOLS = ("HOME", "CARGO_HOME", "RUSTUP_HOME", "GOCACHE", "GOROOT", "SSL_CERT_FILE")
@@ -66,6 +66,8 @@ class Project:
     def create(cls, row: Row, parent: pathlib.Path, *, runs_advice: bool = True) -> Project:
         folder = repository(parent / "pairs", {**row.files, ".gitignore": IGNORED})
         project = cls(row, folder, runs_advice=runs_advice)
+        if row.glue:
+            programs.add_glue(farm.Farm(parent / "home", folder), row.glue)
         commit(folder, "Begin")
         project.good = commit(folder, "Release")
         project.set_bug(True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 
+from fuzzfarm.harness.tests.programs import MANIFESTS, SQL_IN_RUST, Library
 from fuzzfarm.reports.tests.journey import subjects
 from fuzzfarm.reports.tests.journey.servers import (
     APPLICATION_SERVER,
@@ -43,6 +44,8 @@ class Row:
     """The columns that cannot apply, each with the reason that the command gives in one line."""
     server: tuple[str, ...] = ()
     """The arguments of Python, apart from a port, that start a server for suggested requests."""
+    glue: Library | None = None
+    """The calls with which the user fills in the program that `fuzz new` writes."""
     is_portable: bool = False
     """Whether the commands run without atheris and without the features of Linux."""
 
@@ -366,6 +369,22 @@ ROWS = {
         executions=400,
         minimal_bytes=120,
         has_line=False,
+    ),
+    "rust": Row(
+        {**MANIFESTS["rust"], "src/lib.rs": subjects.RUST_NORMALIZER},
+        "src/lib.rs",
+        "sql",
+        "sql",
+        "index out of bounds",
+        executions=300,
+        minimal_bytes=12,
+        programs=("cargo",),
+        exceptions={
+            "export_pytest": "is a crash of a program, which has no pytest test",
+            "coverage": "the code under test is a separate program",
+            "corpus": "a run keeps only the inputs that reach new code",
+        },
+        glue=SQL_IN_RUST,
     ),
     "built-in": Row(
         {"pyproject.toml": PROJECT, "files.py": APPLICATION},

@@ -17,6 +17,51 @@ def _replace(match):
     fields = ["??", "?"]
     return fields[1]
 """
+RUST_NORMALIZER = r"""pub fn normalize(sql: &str) -> String {
+    let (mut digest, mut rest) = (String::new(), sql.trim());
+    while let Some(first) = rest.chars().next() {
+        let is_in_name = digest.ends_with(|c: char| c.is_alphanumeric() || c == '_');
+        let hidden = hidden_size(rest, is_in_name);
+        let (token, after) = rest.split_at(hidden.unwrap_or(first.len_utf8()));
+        digest += if hidden.is_some() { mark(token) } else { token };
+        rest = after;
+    }
+    digest
+}
+
+/// Returns the size of the comment or the literal with which a text starts.
+fn hidden_size(text: &str, is_in_name: bool) -> Option<usize> {
+    match text.as_bytes() {
+        [b'/', b'*', ..] => text[2..].find("*/").map(|end| end + 4),
+        [b'-', b'-', ..] => text.find('\n').or(Some(text.len())),
+        [b'\'', ..] => {
+            let mut size = text[1..].find('\'')? + 2;
+            while let Some(more) = text[size..].strip_prefix('\'').and_then(|it| it.find('\'')) {
+                size += more + 2;
+            }
+            Some(size)
+        }
+        [b'0'..=b'9', ..] | [b'.', b'0'..=b'9', ..] if !is_in_name => {
+            let mut last = ' ';
+            let end = text.find(|c: char| {
+                let is_sign = "eE".contains(std::mem::replace(&mut last, c)) && "+-".contains(c);
+                !(c.is_ascii_digit() || ".eE".contains(c) || is_sign)
+            });
+            end.or(Some(text.len()))
+        }
+        _ => None,
+    }
+}
+
+fn mark(token: &str) -> &'static str {
+    // further checks
+    if token.len() < 4 || !token.starts_with('\'') || !token[1..token.len() - 1].contains("''") {
+        return "?";
+    }
+    let fields = vec!["??", "?"];
+    fields[1]
+}
+"""
 STORE = """\
 import time
 

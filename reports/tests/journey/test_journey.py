@@ -342,6 +342,10 @@ def test_diff(project):
     if selection == "sql:literals":  # a wrong answer is a difference, and no crash
         assert "normalize returns another result" in project.clone("review").type(command).stdout
         return
+    if project.row.glue:
+        found = project.clone("review").type(command, 1).stdout
+        assert ("now crashes" in found, project.row.source in found) == (True, True)
+        return
     if not re.fullmatch(r"pairs(:\w+)?", selection):
         assert "fuzz diff compares packages" in project.type(command, 2).line
         return
