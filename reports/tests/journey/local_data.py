@@ -100,8 +100,8 @@ def careless_project(row, parent):
     if row.selection == "web:app":
         files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
     bug = _BUGS.get(language, row.bug)
-    if row.glue:  # a failure after a blocked call is not judged, so other inputs do the damage
-        damage = f'if token.starts_with("/*") {{ {_in_rust(json.dumps(_DAMAGE))} }}'
+    if row.glue:  # a failure after a blocked call is not judged, so one seed does the damage
+        damage = f'if token == "/* why */" {{ {_in_rust(json.dumps(_DAMAGE))} }}'
         files[row.source] = files[row.source].replace("// further checks", damage)
         bug = f"fields[{{ {_in_rust(json.dumps(_LEAK))} 2 }}]"
     project = Project.create(dataclasses.replace(row, files=files, bug=bug), parent)

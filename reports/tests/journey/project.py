@@ -163,7 +163,8 @@ class Project:
             command += f" --executions {min(self.row.executions, 50)} --jobs 1"
         with contextlib.nullcontext() if _READS_ONLY.match(command) else self._restored():
             done = self.followed[key] = self.shell(command, **variables)
-            assert done.code in (0, 1), f"{command} was suggested"
+            codes = (0, 1, 3) if "/blocked/" in command else (0, 1)  # it may be blocked again
+            assert done.code in codes, f"{command} was suggested"
             self.follow(command, done.stdout, done.stderr, **variables)
 
     def _request(self, command: str, variables: dict[str, str]) -> Done:

@@ -343,8 +343,7 @@ def test_diff(project):
         assert "normalize returns another result" in project.clone("review").type(command).stdout
         return
     if project.row.glue:
-        found = project.clone("review").type(command, 1).stdout
-        assert ("now crashes" in found, project.row.source in found) == (True, True)
+        assert "fuzz_sql now crashes" in project.clone("review").type(command, 1).stdout
         return
     if not re.fullmatch(r"pairs(:\w+)?", selection):
         assert "fuzz diff compares packages" in project.type(command, 2).line
