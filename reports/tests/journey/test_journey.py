@@ -322,7 +322,8 @@ def test_local_data(project, tmp_path, request):
         # Damage where the table allows it shows that the code has tried. A cluster has no code.
         assert redis.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
         careless.follow(command, done.stdout, done.stderr, **variables)
-    assert (f"connect to 127.0.0.1:{port}" in done.stdout) == (name in ISOLATED_ROWS)
+    is_blocked = re.search(rf"connect to (127\.0\.0\.1|localhost):{port}", done.stdout)
+    assert bool(is_blocked) == (name in ISOLATED_ROWS)
     assert ((careless.folder / "README.md").read_text() == EDIT) == (name != "hypothesis")
     leaks = [
         (source, kind)
