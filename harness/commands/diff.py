@@ -97,6 +97,13 @@ def _warn(line: str) -> None:
 
 def _decide(home: Home, accept: Sequence[str], export: Sequence[str]) -> int:
     found = {name: _reported(home, name) for name in (*accept, *export)}
+    for name in export:
+        shown = found[name].examples
+        if shown and not any(map(examples.has_test, shown)):
+            raise FarmError(
+                f"{name} is a difference of a program, which has no pytest test: copy its calls "
+                "from the output of fuzz diff"
+            )
     for name in accept:
         _warn(f"accepted {name} in {intentions.accept(found[name])}: commit that file")
     if export:

@@ -229,10 +229,10 @@ def _progress_text(progress: Progress, *, is_verbose: bool) -> str:
         crashes = counted(progress.crashes, "crash", "es")
         return f"scenario {progress.scenario}, {crashes}, {progress.active_s:.0f} s active"
     if not is_verbose:
-        return (
-            f"{counted(progress.executions, 'execution')}, "
-            f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.crashes, 'crash', 'es')}"
-        )
+        parts = [counted(progress.executions, "execution")]
+        if progress.edges:  # a server or a program may have no coverage
+            parts.append(counted(progress.edges, "branch", "es"))
+        return ", ".join([*parts, counted(progress.crashes, "crash", "es")])
     return (
         f"{counted(progress.executions, 'execution')}, {progress.executions_per_s:,.0f}/s, "
         f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.corpus, 'input')}, "

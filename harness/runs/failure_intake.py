@@ -21,6 +21,7 @@ from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.program.outcomes import Cause
 
 Occurrence = tuple[Job, str, Failure, bytes, pathlib.Path | None]
 """The arguments of `Findings.suspect`."""
@@ -29,6 +30,12 @@ MOST_TIMER_DEATHS = 10
 
 Each costs a restart, and a worker that always dies early never reports what it has not tested.
 """
+MOST_STALLS, STALLED_SHARE = 15, 0.2
+"""A program may hang or fill its memory this often, or in this share of a job's executions.
+
+Each such call takes up to a second, so that a gate would reach its time limit without a verdict.
+"""
+_STALLS = (Cause.HANG.value, Cause.MEMORY.value)
 
 
 class FailureIntake:
@@ -42,6 +49,8 @@ class FailureIntake:
         self._findings, self._is_deterministic = findings, is_deterministic
         self._postponed: list[Occurrence] = []
         self._of_deaths: dict[str, FurtherInputs] = {}
+        self._stalls: set[str] = set()
+        """The fingerprints of the calls to a program that had to be stopped."""
         self.growth = Growth(findings)
         self.unjudged = UnjudgedInputs(findings)
 
@@ -54,7 +63,10 @@ class FailureIntake:
             case messages.FailureSeen(fingerprint=fingerprint, failure=record, input=name):
                 path = pathlib.Path(name)
                 recent = path.with_suffix(RECENT)
-                self.add((job, fingerprint, from_record(record), path.read_bytes(), recent))
+                failure = from_record(record)
+                if failure.server in _STALLS:
+                    self._stalls.add(fingerprint)
+                self.add((job, fingerprint, failure, path.read_bytes(), recent))
             case messages.FurtherInput():
                 self._findings.witnesses.offer(job, message)
             case messages.Judging() | messages.Judged():
@@ -66,6 +78,16 @@ class FailureIntake:
                 yield from self._findings.take(verdict, is_final=message.is_final)
             case messages.Growing():
                 self.growth.receive(job, message)
+
+    def end_if_stalled(self, running: RunningJob) -> None:
+        """Give up a job that would need hours for its executions, because its program stalls."""
+        if running.worker is None or running.over or running.is_done:
+            return
+        count = sum(running.totals.failures[fingerprint] for fingerprint in self._stalls)
+        if count > max(MOST_STALLS, STALLED_SHARE * running.totals.executions):
+            running.discard()
+            text = "many calls hang or fill the memory: fix that crash first"
+            running.refused = (text, MissingError.exit_code)
 
     def add_death(self, running: RunningJob, death: Death, data: bytes) -> Noticed | None:
         """Queue the input that has ended a worker. Return a notice for the first end by a timer."""

@@ -267,6 +267,8 @@ class Supervisor:
         if death is not None:
             yield from self._handle_worker_crash(running, death)
             running.fork_again()
+        if self._mode.must_finish:
+            self._intake.end_if_stalled(running)
         if running.refused is not None and not refused_before:
             for event in self._fallback.refuse(running):
                 yield self._envelope(event, running.job)

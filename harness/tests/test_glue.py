@@ -85,7 +85,8 @@ PRINTING = {
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=lambda it: it.language)
 def test_a_literal_has_the_value_that_was_sent(tmp_path, library):
     farm = programs.empty_project(tmp_path, library.language)
-    glue = programs.add_glue(farm, library._replace(calls=(), edits=()))
+    (farm.project / library.file).write_text(library.source)
+    glue = programs.add_glue(farm, library)
     language = languages.named(library.language)
     calls = [f"text({language.argument(text)});" for text in TEXTS]
     calls += (f"data({language.argument(data)});" for data in DATA)

@@ -1,5 +1,6 @@
 """The verdicts on a program follow its source: builds, the gate, bisecting, and its mistakes."""
 
+import re
 import sys
 
 import psutil
@@ -66,6 +67,14 @@ def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
     assert (done.code, "overflow in check_order" in done.stdout) == (1, True), done.stdout
 
 
+def test_the_gate_does_not_wait_for_each_repeat_of_a_hang(farm):
+    commit(farm)
+    replace(farm.project / "keel.c", "// further calls", "if (size % 4 != 3) for (;;) size++;")
+    done = farm.fuzz("gate", "sql:literals", "--base", "main", "--executions", "50000")
+    assert (done.code, "hang in normalize" in done.stdout) == (1, True), done.stdout
+    assert "many calls hang or fill the memory" in done.stdout
+
+
 def test_the_gate_takes_the_contract_from_the_program_of_the_base(farm):
     commit(farm)
     rejection = 'if (strstr(sql.data, "LIMIT")) return fuzz_reject("a limit");\n    size_t size ='
@@ -103,6 +112,9 @@ def test_diff_shows_a_call_whose_result_has_changed(farm):
     done = farm.fuzz("diff", "main", "sql")
     assert "returns another result" in done.stdout, done.stdout + done.stderr
     assert "import" not in done.stdout
+    assert "--export" not in done.stdout
+    done = farm.fuzz("diff", "--export", re.search(r"diff-\w+", done.stdout)[0])
+    assert (done.code, done.stdout, "has no pytest test" in done.stderr) == (2, "", True)
 
 
 def test_the_program_is_confined(farm):

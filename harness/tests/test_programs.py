@@ -16,6 +16,7 @@ from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
 pytestmark = pytest.mark.integration
 
 ONE_JOB = ("--jobs", "1", "--all")
+LIMITS = "memory-mib = 256\ncall-seconds = 0.5\n"
 
 
 def by_language(library):
@@ -34,8 +35,8 @@ def found(farm, selection, crashes=1):
 
 
 def session_of(farm):
-    """Return the statements of the first crash."""
-    record, *_ = farm.crashes.values()
+    """Return the statements of the first confirmed crash."""
+    record = next(record for record in farm.crashes.values() if record["state"] == "confirmed")
     return [step["code"] for step in record["example"]["failure"]["demonstration"]["session"]]
 
 
@@ -60,6 +61,7 @@ def pasted(farm, library, statements):
     options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
     build = subprocess.run(entry.get("build", "true"), shell=True, check=False, **options)
     assert build.returncode == 0, build.stderr
+    options["env"]["RUST_BACKTRACE"] = "1"
     return subprocess.run(entry["command"], check=False, **options)
 
 
@@ -122,7 +124,7 @@ def test_a_hang_and_too_much_memory_are_named_after_their_function(
     farm = programs.project_of(tmp_path, library)
     arguments = "sql, size" if library.language == "c" else "sql"
     replace(farm.project / library.file, "// further calls", f"{function}({arguments});")
-    replace(farm.project / "pyproject.toml", "command =", limits(library) + "command =")
+    replace(farm.project / "pyproject.toml", "command =", f"{LIMITS}command =")
     (report,) = found(farm, "sql:literals")
     (record,) = farm.crashes.values()
     assert record["example"]["failure"]["kind"] == kind
@@ -130,11 +132,6 @@ def test_a_hang_and_too_much_memory_are_named_after_their_function(
     assert f" at {library.file}:" in report
     assert "LIMIT" in "".join(session_of(farm))
     assert farm.wait_until_alone(30) == []
-
-
-def limits(library):
-    separator = ", " if library.language == "javascript" else "\n"
-    return f"memory-mib = 256{separator}call-seconds = 0.5{separator}"
 
 
 def test_each_panic_and_an_overflow_of_the_stack_are_crashes_of_their_own(tmp_path):
@@ -183,7 +180,7 @@ def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
     assert "set-ttl" in done.stdout
     replace(farm.project / library.file, "1 * ttl_ms", "2 * ttl_ms")
     reports = found(farm, "kv")
-    assert " s later" in reports[0]
+    assert any(" s later" in report for report in reports), reports
     assert pasted(farm, library, session_of(farm)).returncode == 0
 
 

@@ -187,6 +187,12 @@ class _Entries:
     def add(self, code: str | dict[str, object]) -> int:
         """Add an entry without declarations, and return its index. A program's is a table."""
         index = len(self._items)
+        if isinstance(code, dict) and not self.subjects and not self.document.layout.at(_SUBJECTS):
+            # A program's entry is too long for a line, and would leave an empty table behind.
+            for key, value in code.items():
+                self.document.add(self._path, key, value)
+            self.subjects[self.target] = code
+            return index
         if self.target not in self.subjects:
             self.document.add(_SUBJECTS, self.target, code)
             self.subjects[self.target] = code

@@ -85,6 +85,11 @@ def without_tests(example: DiffExample) -> DiffExample:
     return {**example, "test_before": (), "test_after": ()}
 
 
+def has_test(example: DiffExample) -> bool:
+    """Return whether an example can be exported."""
+    return bool(example["test_before"] or example["test_after"])
+
+
 def one_line(example: DiffExample) -> str:
     """Return the calls of an example with both outcomes, and without the imports."""
     calls = "; ".join(line.strip() for line in example["code"] if not line.startswith(_IMPORTS))
@@ -109,7 +114,7 @@ def pytest_file(found: Sequence[DifferenceFound]) -> str:
     imports, tests = set[str](), []
     for group in found:
         for number, example in enumerate(group.examples, 1):
-            if not (example["test_before"] or example["test_after"]):
+            if not has_test(example):
                 continue
             *earlier, last = example["code"]
             end = example["test_before" if group.status == "new" else "test_after"] or [last]

@@ -13,6 +13,7 @@ from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.job_lines import shortcomings
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.revisions.diff import examples
 from fuzzfarm.harness.revisions.diff.removals import REMOVED
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.escaping import for_terminal
@@ -56,7 +57,8 @@ class DiffConsole:
         if first := next((group for group in self._found if group.status == "new"), None):
             name = f"{first.difference}{self._options}"
             yield f"`fuzz diff --accept {name}` accepts a difference"
-            yield f"`fuzz diff --export {name}` prints it as a test"
+            if any(map(examples.has_test, first.examples)):
+                yield f"`fuzz diff --export {name}` prints it as a test"
 
 
 def lines(

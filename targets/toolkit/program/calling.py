@@ -189,6 +189,8 @@ class Program:
             reason = " ".join(str(reply.value).split())[:200]
             raise self._mistaken(f"cannot answer {request.operation}: {reason}")
         self._slowest_s = max(self._slowest_s, connection.used_s)
+        if connection.used_s:  # a slow call may have left much garbage behind
+            self._unweighed = WEIGHING_INTERVAL
         return reply
 
     def _mistaken(self, reason: str) -> ProgramError:
