@@ -68,8 +68,9 @@ def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
 
 
 def test_the_gate_does_not_wait_for_each_repeat_of_a_hang(farm):
+    replace(farm.project / "pyproject.toml", "command =", "call-seconds = 0.3\ncommand =")
     commit(farm)
-    replace(farm.project / "keel.c", "// further calls", "if (size % 4 != 3) for (;;) size++;")
+    replace(farm.project / "keel.c", "// further calls", "if (size > 40) for (;;) size++;")
     done = farm.fuzz("gate", "sql:literals", "--base", "main", "--executions", "50000")
     assert (done.code, "hang in normalize" in done.stdout) == (1, True), done.stdout
     assert "many calls hang or fill the memory" in done.stdout

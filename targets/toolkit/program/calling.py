@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import procfs
-from fuzzfarm.targets.toolkit.program import languages, outcomes, wire
+from fuzzfarm.targets.toolkit.program import known_stacks, languages, outcomes, wire
 from fuzzfarm.targets.toolkit.program.connection import Connection
 from fuzzfarm.targets.toolkit.program.known_stacks import KnownStacks
 from fuzzfarm.targets.toolkit.program.outcomes import (
@@ -22,13 +22,9 @@ from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 from fuzzfarm.targets.toolkit.program.wire import Reply, Request, Status
 from fuzzfarm.targets.toolkit.world import surroundings
 
-SECONDS_PER_MIB: Final = 1.0
-"""The further time for a long request. A build without optimization is slow even to decode it."""
 EARLY_S: Final = 0.2
 EARLY_FACTOR: Final = 10
-"""After a hang, a call is stopped at `EARLY_S`, or at this many times the slowest one so far."""
-EARLY_MEMORY_SHARE: Final = 4
-"""After one call has filled the memory, another is stopped when it has added this part of it."""
+"""A repeat of a stopped call gets `EARLY_S`, or this many times the time of the slowest call."""
 SAMPLES_S: Final = (0.04, 0.06, 0.08, 0.1)
 """The times at which further runs of a hang are stopped, to find the function that never ends."""
 WEIGHING_INTERVAL: Final = 256
@@ -100,12 +96,11 @@ class Program:
         history = [] if earlier is None else earlier
         self._unweighed += 1
         self._latest_ms = request.time_ms
-        extra_s = SECONDS_PER_MIB * len(line) / (1 << 20)
         try:
-            reply = self._exchange(request, line, self._limit_s() + extra_s)
+            reply = self._exchange(request, line, self._limit_s())
         except ProgramCrash as crash:
             crash.exchanges = [*history, _recorded(Exchange(request, None))]
-            self._complete(crash, extra_s)
+            self._complete(crash)
             raise
         history.append(_recorded(Exchange(request, reply)))
         if reply.status is Status.REJECT:
@@ -127,32 +122,38 @@ class Program:
         """Return the time limit of a call. Waiting for each repeat of a hang would end a search."""
         if not self._hangs:
             return self.settings.call_seconds
+        return self._early_s()
+
+    def _early_s(self) -> float:
         return min(max(EARLY_S, EARLY_FACTOR * self._slowest_s), self.settings.call_seconds)
 
-    def _complete(self, crash: ProgramCrash, extra_s: float) -> None:
+    def _complete(self, crash: ProgramCrash) -> None:
         """Give a crash the stacks that name it, and make its repeats cheaper."""
         assert self._connection is not None, "it has had the crash"
         if self._connection.is_brief:
-            crash.outputs = [self._full_report(crash, extra_s)]
+            crash.outputs = [self._full_report(crash)]
         elif crash.cause is Cause.DIED and languages.named(self.greeting.language).has_slow_stacks:
             self._stacks.count()
         if crash.cause is Cause.MEMORY:
-            self._connection.most_growth_mib = self.settings.memory_mib // EARLY_MEMORY_SHARE
-        elif crash.cause is Cause.HANG and self._hangs:
+            self._connection.filling_s = self._early_s()
+        if crash.cause is not Cause.DIED and known_stacks.lacks_line(crash.outputs[0]):
+            crash.outputs = (self._repeated(crash, self._early_s()) or crash).outputs
+        if crash.cause is Cause.HANG and self._hangs:
             crash.earlier_hangs = self._hangs
         elif crash.cause is Cause.HANG:
             # One stack alone may end in any function that the endless loop calls.
-            repeats = (self._repeated(crash, limit_s + extra_s) for limit_s in SAMPLES_S)
-            crash.outputs += (again.outputs[0] for again in repeats if again is not None)
+            repeats = (self._repeated(crash, limit_s) for limit_s in SAMPLES_S)
+            stacks = (again.outputs[0] for again in repeats if again is not None)
+            crash.outputs += (stack for stack in stacks if not known_stacks.lacks_line(stack))
             self._hangs.append(crash.outputs)
 
-    def _full_report(self, crash: ProgramCrash, extra_s: float) -> str:
+    def _full_report(self, crash: ProgramCrash) -> str:
         (brief,) = crash.outputs
         if crash.cause is not Cause.DIED:
             self._stacks.switch_off()
         elif (known := self._stacks.full_report(crash.code, brief)) is not None:
             return known
-        again = self._repeated(crash, self._limit_s() + extra_s)
+        again = self._repeated(crash, self._limit_s())
         if again is None:  # it depends on more than its calls, so only its own run can name it
             self._stacks.switch_off()
             return brief

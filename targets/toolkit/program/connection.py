@@ -24,6 +24,8 @@ from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Undecided, dis
 
 START_S: Final = 30.0
 """The time that the program may compute or sleep before its first line."""
+SECONDS_PER_MIB: Final = 1.0
+"""The further time for a long request. A build without optimization is slow even to decode it."""
 LOOK_MS: Final = 20
 """The time between two looks at a program that has not replied yet."""
 STACK_S: Final = deadlines.scaled(20.0)
@@ -31,8 +33,8 @@ STACK_S: Final = deadlines.scaled(20.0)
 IDLE_S: Final = 0.3
 """The time after which a program that sleeps is not going to print its stack, or to exit."""
 FILLING_BYTES_PER_S: Final = 32 << 20
-FILLING_PATIENCE: Final = 10
-"""A call whose memory grows at that rate gets this many times the time, to reach its limit."""
+FILLING_PATIENCE: Final = 2
+"""A call whose memory grows at that rate is no hang, and gets this many times the time."""
 _CHUNK_BYTES: Final = 1 << 16
 _OPTIONS: Final = {
     # Freed memory in quarantine would count towards the limit.
@@ -71,8 +73,8 @@ class Connection:
         """The time that the last call has taken after the first look at it."""
         self.is_brief = False
         """Whether the running program reports a crash without symbols."""
-        self.most_growth_mib = settings.memory_mib
-        """The memory that one call may add."""
+        self.filling_s = FILLING_PATIENCE * settings.call_seconds
+        """The time for which one call may keep filling the memory."""
 
     def start(self, *, is_brief: bool = False) -> None:
         """Start the program and read its first line. Raise ProgramError if that fails."""
@@ -123,14 +125,15 @@ class Connection:
         first = b""
         if not unsent and self._events.poll(LOOK_MS):
             first = os.read(self._replies, _CHUNK_BYTES)
+        extra_s = SECONDS_PER_MIB * len(request) / (1 << 20)
         # Nearly all calls end here, without the cost of watching them.
-        data = first if b"\n" in first else self._awaited(first, unsent, limit_s)
+        data = first if b"\n" in first else self._awaited(first, unsent, limit_s, extra_s)
         line, _, rest = data.partition(b"\n")
         if rest:
             raise wire.MalformedError("has more lines than one for each request")
         return line
 
-    def _awaited(self, first: bytes, unsent: memoryview, limit_s: float) -> bytes:
+    def _awaited(self, first: bytes, unsent: memoryview, limit_s: float, extra_s: float) -> bytes:
         """Send the rest of a request, and return the data up to the chunk with a line break."""
         watch, chunks, size = _Watch(self._tree), [first], len(first)
         if unsent:
@@ -149,7 +152,7 @@ class Connection:
                 if b"\n" in chunks[-1]:
                     break
             if not ready or watch.is_due():
-                self._look(watch, limit_s)
+                self._look(watch, limit_s, extra_s)
         if unsent:
             raise wire.MalformedError("has come before the end of the request")
         return b"".join(chunks)
@@ -197,19 +200,20 @@ class Connection:
         except BlockingIOError:
             return data
 
-    def _look(self, watch: _Watch, limit_s: float) -> None:
+    def _look(self, watch: _Watch, limit_s: float, extra_s: float) -> None:
         """Raise the outcome of a call that is not going to end well."""
         if self._tree.exit_code() is not None:
             if not _has_data(self._replies):
                 raise self._death()
             return
         self.used_s = watch.look()
-        has_grown = watch.grown_bytes > self.most_growth_mib << 20
-        if has_grown or watch.resident_bytes > self._settings.memory_mib << 20:
+        if watch.resident_bytes > self._settings.memory_mib << 20:
             raise ProgramCrash(Cause.MEMORY, self._stack())
+        # Otherwise the speed of the machine would decide which limit an endless loop meets first.
         if watch.grown_bytes > FILLING_BYTES_PER_S * self.used_s:
-            limit_s = max(limit_s, FILLING_PATIENCE * self._settings.call_seconds)
-        if self.used_s >= limit_s:
+            if self.used_s >= self.filling_s + extra_s:
+                raise ProgramCrash(Cause.MEMORY, self._stack())
+        elif self.used_s >= limit_s + extra_s:
             raise ProgramCrash(Cause.HANG, self._stack())
 
     def _death(self) -> Exception:
