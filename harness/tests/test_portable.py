@@ -47,9 +47,10 @@ FOR_LINUX = {
         "targets/frontends/cluster/",
         "targets/support/private_networks.py",
     ),
-    "servers, which `ProcessTree` refuses to start elsewhere": (
+    "servers and programs, which `ProcessTree` refuses to start elsewhere": (
         "targets/support/processes/tree.py",
         "targets/toolkit/servers/",
+        "targets/toolkit/program/",
         "targets/kv/checks/stress/",
         "targets/toolkit/wire/activity.py",
         "targets/mysql_proxy/backends/",
