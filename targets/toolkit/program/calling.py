@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 from collections.abc import Sequence
 from typing import Final
@@ -27,6 +28,8 @@ EARLY_FACTOR: Final = 10
 """A repeat of a stopped call gets `EARLY_S`, or this many times the time of the slowest call."""
 SAMPLES_S: Final = (0.04, 0.06, 0.08, 0.1)
 """The times at which further runs of a hang are stopped, to find the function that never ends."""
+MOST_RETRIES: Final = 4
+"""The number of runs that may follow a stopped call whose stack does not show where it was."""
 WEIGHING_INTERVAL: Final = 256
 """The number of calls between two looks at the memory that earlier calls have left in use."""
 
@@ -136,16 +139,23 @@ class Program:
             self._stacks.count()
         if crash.cause is Cause.MEMORY:
             self._connection.filling_s = self._early_s()
-        if crash.cause is not Cause.DIED and known_stacks.lacks_line(crash.outputs[0]):
-            crash.outputs = (self._repeated(crash, self._early_s()) or crash).outputs
+        if crash.cause is not Cause.DIED:
+            self._replace_inconclusive_stack(crash)
         if crash.cause is Cause.HANG and self._hangs:
             crash.earlier_hangs = self._hangs
         elif crash.cause is Cause.HANG:
             # One stack alone may end in any function that the endless loop calls.
             repeats = (self._repeated(crash, limit_s) for limit_s in SAMPLES_S)
             stacks = (again.outputs[0] for again in repeats if again is not None)
-            crash.outputs += (stack for stack in stacks if not known_stacks.lacks_line(stack))
+            crash.outputs += itertools.filterfalse(known_stacks.is_inconclusive, stacks)
             self._hangs.append(crash.outputs)
+
+    def _replace_inconclusive_stack(self, crash: ProgramCrash) -> None:
+        for _ in range(MOST_RETRIES):
+            if not known_stacks.is_inconclusive(crash.outputs[0]):
+                return
+            if again := self._repeated(crash, self._early_s()):
+                crash.outputs = again.outputs
 
     def _full_report(self, crash: ProgramCrash) -> str:
         (brief,) = crash.outputs

@@ -15,17 +15,24 @@ _MARKS: Final = re.compile(
     r"|Sanitizer: [\w-]+|\S+:\d+:\d+: runtime error|\+0x[0-9a-f]+\)"
 )
 """The parts of a report without symbols that depend on the place of the crash, and not on data."""
-_WITHOUT_LINE: Final = re.compile(r"fuzzfarm_print_stack\n +at .*\n +1: .*\n +2: \S+::.*\n +3: ")
+_INCONCLUSIVE: Final = re.compile(
+    # Rust has no file for an instruction between two statements.
+    r"fuzzfarm_print_stack\n +at .*\n +1: .*\n +2: \S+::.*\n +3: "
+    # Go cannot print the running code if an idle thread has taken the signal.
+    r"|goroutine running on other thread; stack unavailable"
+)
 
 
-def lacks_line(stack: str) -> bool:
-    r"""Return whether a signal has met Rust code between two statements, where it has no file.
+def is_inconclusive(stack: str) -> bool:
+    r"""Return whether a signal came at a moment at which its stack lacks the running function.
 
-    >>> handler = " 0: fuzzfarm_print_stack\n   at a.rs:1:1\n 1: <unknown>\n 2: keel::scan\n"
-    >>> lacks_line(f"{handler} 3: main"), lacks_line(f"{handler}   at lib.rs:3:5\n 3: main")
+    >>> top = " 0: fuzzfarm_print_stack\n   at a.rs:1:1\n 1: <unknown>\n 2: keel::scan\n"
+    >>> is_inconclusive(f"{top} 3: main"), is_inconclusive(f"{top}   at lib.rs:3:5\n 3: main")
     (True, False)
+    >>> is_inconclusive("[running]:\n\tgoroutine running on other thread; stack unavailable")
+    True
     """
-    return _WITHOUT_LINE.search(stack) is not None
+    return _INCONCLUSIVE.search(stack) is not None
 
 
 class KnownStacks:
