@@ -54,11 +54,10 @@ def _require_declared(statement: str, digest: str, growth: float) -> None:
     length = len(statement.encode("utf-8", "replace"))
     counted = len(PLACEHOLDER.sub("?", digest))
     if counted > growth * length + OTHERS_SLACK:
+        advice = f"if by design, declare growth = {counted // max(length, 1) + 1}"
+        most = int(growth * length) + OTHERS_SLACK
         raise Violation(
             "bounds: the digest is longer than its text",
-            f"{counted} for {length} bytes; if by design, declare growth = "
-            f"{counted // max(length, 1) + 1}",
-            facts=Shorter(
-                statement, int(growth * length) + OTHERS_SLACK, counts_placeholders_once=True
-            ),
+            f"{counted} for {length} bytes; {advice}",
+            facts=Shorter(statement, most, counts_placeholders_once=True, advice=advice),
         )

@@ -35,6 +35,8 @@ class Shorter(NamedTuple):
     text: str
     most: int
     counts_placeholders_once: bool = False
+    advice: str = ""
+    """The way to allow such a digest."""
 
 
 class Demand(enum.Enum):

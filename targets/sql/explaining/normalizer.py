@@ -244,10 +244,10 @@ class _Writer:
             counted = f're.sub(r"{PLACEHOLDER.pattern}", "?", digest)'
         script = self.asserting({"digest": facts.text}, f"len({counted}) <= {facts.most}")
         shown = scripts.Step(f"len({script.session[-1].code})")
-        return self.explanation(
-            f"at most {facts.most} characters, for {len(facts.text)} in the statement",
-            script=dataclasses.replace(script, session=[shown]),
-        )
+        expected = f"at most {facts.most} characters, for {len(facts.text)} in the statement"
+        if facts.advice:
+            expected += f"; {facts.advice}"
+        return self.explanation(expected, script=dataclasses.replace(script, session=[shown]))
 
     def for_demand(self, demand: Demand, text: str, error: BaseException) -> Explanation:
         """Explain a digest that is no text, or that changes when it is normalized."""

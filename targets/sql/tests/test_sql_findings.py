@@ -172,6 +172,10 @@ def without_semicolon(sql):
     return correct(sql).removesuffix(";")
 
 
+def test_a_long_digest_names_the_declaration_that_allows_it():
+    assert "if by design, declare growth = " in found_for(grows, "bounds", b"SELECT 1").expected
+
+
 def test_a_leak_is_shown_with_a_secret_in_the_smallest_statement():
     found = found_for(needs_content, "literals", EMPTY)
 
