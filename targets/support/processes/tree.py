@@ -26,6 +26,8 @@ from fuzzfarm.targets.support.processes.log import Log
 MEMORY_MIB: Final = 4096
 ANSWER_S: Final = deadlines.scaled(30.0)
 """The seconds that the guardian may take to start or to end the processes."""
+_LISTENING_MS: Final = 20
+"""The wait for an answer between two polls. Unlike their sleep, it ends as the answer arrives."""
 
 
 class ProcessTree:
@@ -140,6 +142,8 @@ class ProcessTree:
         with contextlib.suppress(OSError):  # the guardian is gone, which the next read shows
             self._socket.send(marshal.dumps(request))
         for _ in waits.polls(ANSWER_S):
+            if not self.is_closed:
+                self._news.poll(_LISTENING_MS)
             self.exit_code()
             if self.is_closed or any(it in self._received for it in answers):
                 return
