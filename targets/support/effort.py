@@ -33,6 +33,11 @@ class Clock:
         if self.is_counted:
             self._added_s += work_s
 
+    def add_foreign(self, spent_s: float) -> None:
+        """Add the time that another process has worked for this one, unless work is counted."""
+        if not self.is_counted:
+            self._added_s += spent_s
+
     def forget_since(self, began_s: float) -> None:
         """Set the clock back to an earlier reading, after work that was no part of the search."""
         if not self.is_counted:

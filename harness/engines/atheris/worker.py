@@ -170,11 +170,16 @@ class AtherisWorker:
         spec, search = self._spec, self._search
         for path in spec.inputs:
             search.measure(pathlib.Path(path).read_bytes())
+        unkept: list[bytes] = []
         for data in (b"", *seeds):
             kept = len(search.pool.entries)
             outcome, _ = search.take(data[: search.subject.max_size])
-            if spec.checks_fix and data and outcome is None and len(search.pool.entries) == kept:
-                search.adopt(data)  # each witness is a parent, even without coverage of its own
+            if data and outcome is None and len(search.pool.entries) == kept:
+                unkept.append(data)
+        # Each witness is a parent, and so is each seed if there is no coverage to choose by.
+        if spec.checks_fix or not search.features:
+            for data in unkept:
+                search.adopt(data)
         if self._intake is not None:
             self._intake.begin(takes_all=clock.is_counted)
         return 0 if spec.deterministic else len(spec.inputs)

@@ -10,6 +10,7 @@ import time
 from typing import Final
 
 from fuzzfarm.targets.support import deadlines, temporary_folders
+from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.platform import guardian, procfs
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.tree import ProcessTree
@@ -117,7 +118,13 @@ class Connection:
         Raise ProgramCrash, MalformedError or Undecided. The caller then has to stop the program.
         """
         self._log_start = self._tree.log.size()
-        return self._line(request, limit_s)
+        began_s = time.monotonic()
+        try:
+            return self._line(request, limit_s)
+        finally:
+            # Without this, the search would take inputs that are slow in the program for cheap.
+            # The bound leaves out the pauses of this worker.
+            clock.add_foreign(min(time.monotonic() - began_s, LOOK_MS / 1000 + self.used_s))
 
     def _line(self, request: bytes, limit_s: float) -> bytes:
         self.used_s = 0.0
