@@ -102,7 +102,7 @@ class Features:
     """The time after which a dead member is no longer listed."""
     keeps_deletions: float = feature(0.0)
     """The time for which the map remembers a deletion, if that is limited."""
-    secret: bool = feature(False, needs_python=True)
+    secret: bool = feature(False)
     """Whether a node that is made with another `secret` is kept out."""
     moves: bool = feature(False)
     """Whether a node may restart at a new address."""

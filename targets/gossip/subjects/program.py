@@ -12,9 +12,16 @@ _KEY: Final = {"key": Kind.TEXT}
 NODE: Final = (
     Operation(
         "node.new",
-        {"name": Kind.TEXT, "generation": Kind.NUMBER, "seed": Kind.NUMBER, "peers": Kind.TEXTS},
+        {
+            "name": Kind.TEXT,
+            "generation": Kind.NUMBER,
+            "seed": Kind.NUMBER,
+            "secret": Kind.BYTES,
+            "peers": Kind.TEXTS,
+        },
         "Make a node that knows the names of some peers. The generation grows with each restart. "
-        "Take all random numbers from the seed, so that a failure repeats.",
+        "Take all random numbers from the seed, so that a failure repeats. The secret matters only "
+        "to a node that authenticates its messages.",
     ),
     Operation(
         "node.tick",
@@ -48,8 +55,10 @@ NODE: Final = (
 class Node(RemoteObject):
     """A node that reads the time of each request."""
 
-    def __init__(self, name: str, seeds: list[str], generation: int, rng: random.Random) -> None:
-        self._create(NEW, name, generation, rng.getrandbits(31), seeds)
+    def __init__(
+        self, name: str, seeds: list[str], generation: int, rng: random.Random, secret: bytes
+    ) -> None:
+        self._create(NEW, name, generation, rng.getrandbits(31), secret, seeds)
 
     def tick(self) -> object:
         """Return the messages to send."""
