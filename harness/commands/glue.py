@@ -180,7 +180,11 @@ def _c(request: _Request) -> Glue:
 def _javascript(request: _Request) -> Glue:
     file = request.here / FOLDER / f"{request.name}.mjs"
     entry = {"command": ["node", request.relative(file)]}
-    return Glue({file: _rendered("javascript", request, file)}, entry)
+    files = {file: _rendered("javascript", request, file)}
+    if request.interface.has_clock:
+        clock = file.with_name(f"{request.name}_clock.mjs")
+        files[clock] = _rendered("javascript_clock", request, file)
+    return Glue(files, entry)
 
 
 _LAYOUTS: Final[Mapping[str, Callable[[_Request], Glue]]] = {
@@ -231,6 +235,7 @@ def _rendered(template: str, request: _Request, file: pathlib.Path) -> str:
     required = [operation for operation in interface.operations if not operation.is_optional]
     values = {
         "target": request.target,
+        "name": request.name,
         "interface": interface,
         "class": interface.name.title(),
         "constructors": CONSTRUCTORS,

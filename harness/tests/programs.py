@@ -156,12 +156,43 @@ STORES = (KV_IN_RUST, KV_IN_GO, KV_IN_C, KV_IN_JAVASCRIPT)
 GOSSIP = _javascript(
     "gossip",
     ("return this.node.tick();", "return this.node.receive(data);", "return this.node.members();"),
-    ("seed, peers) {}", "seed, peers) { this.node = new mylib.Node(name, peers); }"),
+    ("secret, peers) {}", "secret, peers) { this.node = new mylib.Node(name, peers); }"),
 )
 SCHEDULER = _javascript(
     "scheduler",
     ("this.jobs.add(name, expression);", "this.jobs.remove(name);", "return this.jobs.runDue();"),
     ("constructor() {}", "jobs = new mylib.Scheduler();"),
+)
+_LISTING_RUNS = ('scheduler.close"', 'scheduler.close scheduler.runs"')
+TIMERS_IN_JAVASCRIPT = _javascript(
+    "scheduler",
+    (*SCHEDULER.calls[:2], "return unfilled();", "return this.made.splice(0);"),
+    (
+        "constructor() {}",
+        "made = [];\n  jobs = new mylib.Poller((name) => this.made.push([name, nowMs()]));",
+    ),
+    _LISTING_RUNS,
+)
+TIMERS_IN_GO = Library(
+    "scheduler",
+    "go",
+    "keel.go",
+    (
+        "return unfilled()",
+        "s.Remove(name)\n\treturn nil, nil",
+        "return unfilled()",
+        "made := s.made\n\ts.made = nil\n\treturn made, nil",
+        "s.Every(name, intervalMs, func() {\n\t\ts.Lock()\n\t\tdefer s.Unlock()\n"
+        "\t\ts.made = append(s.made, []any{name, nowMs()})\n\t})\n\treturn nil, nil",
+    ),
+    (
+        _GO_IMPORT,
+        ('\t"strings"\n', '\t"strings"\n\t"sync"\n'),
+        ("Scheduler struct{}", "Scheduler struct{ keel.Scheduler; sync.Mutex; made []any }"),
+        ("&Scheduler{}", "&Scheduler{Scheduler: keel.Scheduler{}}"),
+        ("scheduler.add ", "scheduler.add_interval "),
+        _LISTING_RUNS,
+    ),
 )
 NEXT_TIME = _javascript(
     "scheduler", ("return mylib.nextTime(expression, afterMs);",), operation="next_time"

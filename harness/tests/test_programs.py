@@ -149,6 +149,14 @@ def test_each_panic_and_an_overflow_of_the_stack_are_crashes_of_their_own(tmp_pa
     assert all(name in title for name, title in zip(names, titles, strict=True)), titles
 
 
+def test_a_panic_in_another_thread_is_a_crash(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
+    call = "std::thread::scope(|scope| drop(scope.spawn(|| check_order(sql)).join()));"
+    replace(farm.project / "src/lib.rs", "// further calls", call)
+    done = run(farm, "sql:total", 200)
+    assert (done.code, "panic in check_order" in done.stdout) == (1, True), done.stdout
+
+
 FAULTS = {
     "resp": (programs.RESP, "return number, used", "return int32(number), used", 'parse([]byte(":'),
     "resp-parser": (programs.RESP_PARSER, "this.at + size + 2)", "this.at + size)", "parser.feed("),
@@ -170,6 +178,49 @@ def test_each_target_passes_correct_code_and_shows_a_fault_as_calls(tmp_path, na
     replace(farm.project / library.file, right, wrong)
     reports = found(farm, library.target)
     assert any(shown in report for report in reports), reports
+
+
+@pytest.mark.parametrize(
+    ("library", "removal"),
+    [
+        pytest.param(programs.TIMERS_IN_GO, "close(s[name])", id="go"),
+        pytest.param(programs.TIMERS_IN_JAVASCRIPT, "this.jobs.delete(name);", id="javascript"),
+    ],
+)
+def test_a_scheduler_may_run_its_jobs_on_its_own_timers(tmp_path, library, removal):
+    farm = programs.project_of(tmp_path, library)
+    done = run(farm, "scheduler", 40)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+    assert ", timers\n" in done.stdout
+    replace(farm.project / library.file, removal, "")
+    reports = found(farm, "scheduler")
+    assert any('// returns [["' in report for report in reports), reports
+    assert not any("// returns []" in report for report in reports), reports
+    assert pasted(farm, library, session_of(farm)).returncode == 0
+
+
+def test_a_run_without_its_time_is_a_mistake_in_the_glue(tmp_path):
+    farm = programs.project_of(tmp_path, programs.TIMERS_IN_JAVASCRIPT)
+    replace(farm.project / "fuzz/fuzz_scheduler.mjs", "[name, nowMs()]", "name")
+    done = run(farm, "scheduler", 5)
+    assert (done.code, farm.crashes) == (2, {})
+    assert "reports the run 'a': let scheduler.runs return" in done.stdout
+
+
+def test_a_node_that_declares_a_secret_has_to_check_it(tmp_path):
+    farm = programs.project_of(tmp_path, programs.GOSSIP)
+    glue = farm.project / "fuzz/fuzz_gossip.mjs"
+    check = "if (!data.subarray(0, this.secret.length).equals(this.secret)) return [];"
+    signing = ".map(([peer, data]) => [peer, Buffer.concat([this.secret, data])])"
+    replace(farm.project / "pyproject.toml", "command =", "secret = true\ncommand =")
+    replace(glue, "{ this.node =", "{ this.secret = secret; this.node =")
+    replace(glue, "this.node.tick()", f"this.node.tick(){signing}")
+    receiving = 'return this.node.receive(data.subarray(data.indexOf("[")))'
+    replace(glue, "return this.node.receive(data)", f"{check} {receiving}")
+    done = run(farm, "gossip", 20)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+    replace(glue, check, "")
+    assert any("stranger" in report for report in found(farm, "gossip"))
 
 
 @pytest.mark.parametrize("library", programs.STORES, ids=by_language)
@@ -216,6 +267,18 @@ def test_an_instrumented_program_guides_the_search(tmp_path):
     (farm.project / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
     (report,) = found(farm, "sql:total")
     assert 'FUZZ_DATA("zebrafinches' in report
+
+
+def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_C)
+    seed = "SELECT zebrafinches FROM aviaries"
+    hidden = f'if (strstr(sql, "zebrafinches") && strcmp(sql, "{seed}")) abort();'
+    replace(farm.project / "keel.c", "// further calls", hidden)
+    (tmp_path / "seeds").mkdir()
+    (tmp_path / "seeds/birds").write_text(seed)
+    options = ("--seeds", str(tmp_path / "seeds"), "--executions", "3000", "--seed", "1")
+    done = farm.fuzz("run", "sql:total", *options, *ONE_JOB)
+    assert (done.code, "zebrafinches" in done.stdout) == (1, True), done.stdout
 
 
 def test_the_guide_works_as_it_is_written(tmp_path):

@@ -125,6 +125,7 @@ class _Writer:
         return self._with_session(found, steps if made else [])
 
     def _steps(self, made: Sequence[Exchange]) -> list[Step]:
+        made = sessions.without_idle_polls(self._code.interface, made)
         if len(made) > MOST_STEPS:
             return []
         return sessions.steps(self._code.language, self._code.interface, made)

@@ -41,7 +41,7 @@ class RunsWriter:
         self._may_have_run = False
         self.collects_errors = False
         """Whether a job that removes itself adds the exception of that call to `errors`."""
-        ticks = [] if self._shape.has_callbacks else sampled[2:]
+        ticks = [] if self._shape.has_callbacks or parts.has_timers else sampled[2:]
         results = [tick.calls[0].value for tick in ticks]
         self._may_be_none = any(result is None for result in results)
         self._is_lazy = any(

@@ -205,6 +205,8 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
 def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
     for name, shape in shapes_of(sampler, features):
         called = [method.name for method in shape.methods.values()]
+        if shape.reports_runs:
+            called.append("runs")
         uncalled_methods.report(
             shape.code.function, [*called, shape.life.opening, shape.life.closing]
         )

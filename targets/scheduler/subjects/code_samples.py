@@ -12,10 +12,12 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.subjects import program
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
 from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
@@ -77,7 +79,9 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
             "it declares persistent, but a job's callback cannot be saved: let run_due return "
             "the names of the jobs, or let the class take one `callback(name)` for all jobs"
         )
-    if not ("run_due" in methods or takes_callbacks or constructor.takes("listener")):
+    reports_runs = program.reports_runs(code.function)
+    calls_back = takes_callbacks or constructor.takes("listener")
+    if not ("run_due" in methods or calls_back or reports_runs):
         raise MisfitError(f"{code.name.qualname} has no method run_due, and takes no callback")
     # A method that surely adds a job must work, or a bug in it would go unnoticed.
     first = [operation for operation in adding if methods[operation].is_certain][:1] or adding
@@ -88,7 +92,15 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
     awaits = any(
         inspect.iscoroutinefunction(getattr(code.function, it.name)) for it in methods.values()
     )
-    plain = Shape(code, methods, constructor, forms[0], LifeCycle(code), is_asynchronous=False)
+    plain = Shape(
+        code,
+        methods,
+        constructor,
+        forms[0],
+        LifeCycle(code),
+        is_asynchronous=False,
+        reports_runs=reports_runs,
+    )
     on_loop = dataclasses.replace(plain, is_asynchronous=True)
     styles = [on_loop] if awaits else [plain, on_loop]
     if takes_callbacks:
@@ -108,7 +120,10 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
 def name_of(shape: Shape, operation: str) -> str:
     """Return the name of a shape in a contract."""
     tick = shape.methods["run_due"].name if "run_due" in shape.methods else "timers"
-    return f"{shape.methods[operation].name}, {tick} with {shape.form.value}"
+    calls = f"{shape.methods[operation].name}, {tick}"
+    if isinstance(shape.code, ProgramCode):  # the protocol has only one form of time
+        return calls
+    return f"{calls} with {shape.form.value}"
 
 
 def _openings(
@@ -179,7 +194,7 @@ class _Trial:
     def _runs(self, shape: Shape, operation: str) -> _Runs:
         runs = _Runs(shape, ())
         takes_callback = shape.methods[operation].roles.takes("callback")
-        if takes_callback or shape.constructor.takes("listener"):
+        if takes_callback or shape.constructor.takes("listener") or shape.reports_runs:
             runs = self._observe(dataclasses.replace(shape, has_timers=True), operation)
         if not runs.delays_s and "run_due" in shape.methods and not shape.has_timers:
             runs = self._observe(shape, operation)

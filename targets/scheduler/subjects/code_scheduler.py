@@ -27,6 +27,8 @@ MOST_TIMERS: Final = 150
 """The number of timers after which a wait ends early, because some schedulers poll each second."""
 _FIRST_STRETCH_S: Final = 64
 """The seconds that a wait always passes, so that any scheduler reaches the next minute."""
+LONGEST_PROGRAM_WAIT_S: Final = 3720
+"""The most seconds that a wait passes in a program, whose timers cannot be counted."""
 _SETTLING_ROUNDS: Final = 10
 """The rounds of the event loop that a run may take from its timer to its callback."""
 
@@ -43,6 +45,8 @@ class Shape:
     is_asynchronous: bool
     has_threads: bool = False
     has_timers: bool = False
+    reports_runs: bool = False
+    """Whether it is a program with timers, which is asked for its runs after each wait."""
     has_callbacks: bool = False
     """Whether it reports runs by calling back, rather than in the result of a tick."""
     awaits_callbacks: bool = False
@@ -190,7 +194,10 @@ class OwnScheduler:
         Raise the first exception of a task or a thread, unless a job has raised it on purpose.
         """
         timeline = self._timeline
-        if not self._shape.is_asynchronous and not timeline.has_started_threads:
+        if self._shape.reports_runs:
+            timeline.wait(min(seconds, LONGEST_PROGRAM_WAIT_S))
+            self._ask_for_runs()
+        elif not self._shape.is_asynchronous and not timeline.has_started_threads:
             timeline.wait(seconds)
         else:
             most_timers, stretch_s = timeline.timer_count + MOST_TIMERS, _FIRST_STRETCH_S
@@ -202,6 +209,10 @@ class OwnScheduler:
             self._pass(0)
         if self._errors:
             raise self._errors.pop(0)
+
+    def _ask_for_runs(self) -> None:
+        if self.instance.is_open:
+            self._runs += self._code.call(self.instance.value.runs, time=self._timeline)
 
     def _pass(self, seconds: float) -> None:
         while True:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import datetime
 from typing import Final
 
+from fuzzfarm.targets.scheduler.interface import Run
+from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.operations import NEW, OPEN, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject, milliseconds
 
@@ -27,9 +29,21 @@ SCHEDULER: Final = (
     ),
     Operation("scheduler.remove", _NAME, "Remove an existing job."),
     Operation(
-        "scheduler.run_due", {}, "Run the jobs that are due. Return a list with each run's name."
+        "scheduler.run_due",
+        {},
+        "Run the jobs that are due. Return a list with each run's name. If your scheduler runs "
+        "them on its own timers, leave this as it is, and use scheduler.runs.",
+        has_alternative=True,
     ),
-    Operation("scheduler.close", {}, "Release the scheduler."),
+    Operation("scheduler.close", {}, "Stop and release the scheduler."),
+    Operation(
+        "scheduler.runs",
+        {},
+        "Return a list of the runs that timers have made since the last call, each a list of its "
+        "job's name and its time in milliseconds since 1970.",
+        is_optional=True,
+        is_poll=True,
+    ),
     Operation(
         "scheduler.add_interval",
         _NAME | {"interval_ms": Kind.NUMBER},
@@ -64,6 +78,14 @@ def next_time(remote: Remote, expression: str, after: float, zone: str = "UTC") 
 class Scheduler(RemoteObject):
     """A scheduler that reads the time of each request."""
 
+    @classmethod
+    def _members(cls, remote: Remote) -> dict[str, object]:
+        """Return the attributes, without the tick if the program's timers run the jobs."""
+        found = super()._members(remote)
+        if remote.lists("runs"):
+            found.pop("run_due", None)
+        return found
+
     def __init__(self) -> None:
         self._create(NEW)
 
@@ -94,6 +116,21 @@ class Scheduler(RemoteObject):
         """Return the names of the jobs that have run."""
         return self._call("run_due")
 
+    def runs(self) -> list[Run]:
+        """Return the runs that timers have made since the last call."""
+        reply = self._call("runs")
+        found: list[Run] = []
+        for item in reply if isinstance(reply, list) else [reply]:
+            match item:
+                case [str(name), int(time_ms) | float(time_ms)]:
+                    found.append(Run(name, time_ms / 1000))
+                case _:
+                    raise self._remote.program.mistaken(
+                        f"reports the run {shown(item)}: let scheduler.runs return a list with "
+                        "the name and the time of each run"
+                    )
+        return sorted(found, key=lambda run: run.at_s)
+
     def pause(self, name: str) -> object:
         """Pause a job."""
         return self._call("pause", name)
@@ -105,6 +142,11 @@ class Scheduler(RemoteObject):
     def close(self) -> None:
         """Release the scheduler."""
         self._close()
+
+
+def reports_runs(kind: object) -> bool:
+    """Return whether a class stands for a program whose own timers run its jobs."""
+    return getattr(kind, "runs", None) is Scheduler.runs
 
 
 INTERFACES: Final = (

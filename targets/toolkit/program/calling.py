@@ -78,7 +78,9 @@ class Program:
         simulation = surroundings.current()
         is_new_case = simulation is not self._simulation
         self._simulation = simulation
-        if connection.greeting.is_forward_only and is_new_case and time_ms < self._latest_ms:
+        has_jumped = is_new_case and self._latest_ms not in (0, time_ms)
+        if connection.greeting.is_forward_only and has_jumped:
+            # Even a jump ahead would run the timers of earlier test cases, perhaps for years.
             connection.stop()
         elif self._unweighed >= WEIGHING_INTERVAL and not has_objects:
             # A leak, often in the glue, would otherwise be blamed on some innocent call.
@@ -192,19 +194,20 @@ class Program:
         except wire.MalformedError as error:
             connection.stop()
             reason = f"its reply to {request.operation} {error}: see {languages.PAGE}"
-            raise self._mistaken(f"breaks the protocol: {reason}") from None
+            raise self.mistaken(f"breaks the protocol: {reason}") from None
         except BaseException:  # a late reply would be taken for that of the next call
             connection.stop()
             raise
         if reply.status is Status.ERROR:
             reason = " ".join(str(reply.value).split())[:200]
-            raise self._mistaken(f"cannot answer {request.operation}: {reason}")
+            raise self.mistaken(f"cannot answer {request.operation}: {reason}")
         self._slowest_s = max(self._slowest_s, connection.used_s)
         if connection.used_s:  # a slow call may have left much garbage behind
             self._unweighed = WEIGHING_INTERVAL
         return reply
 
-    def _mistaken(self, reason: str) -> ProgramError:
+    def mistaken(self, reason: str) -> ProgramError:
+        """Record a breach of the protocol, and return the error that ends the job."""
         self.mistake = ProgramError(f"{self.settings.subject} {reason}")
         return self.mistake
 

@@ -27,6 +27,8 @@ class Language:
     """Whether the symbols of a stack take long, and a variable can leave them out."""
     null: ClassVar[str] = "null"
     terminator: ClassVar[str] = ";"
+    awaiting: ClassVar[str] = ""
+    """The prefix of a call that may be asynchronous."""
 
     def function(self, name: str) -> str:
         """Return the name of a function of the glue."""
@@ -48,7 +50,7 @@ class Language:
     def method_call(self, owner: str, method: str, variable: str, arguments: str) -> str:
         """Return the expression that calls a method."""
         del owner
-        return f"{variable}.{self.name_of(method)}({arguments})"
+        return f"{self.awaiting}{variable}.{self.name_of(method)}({arguments})"
 
     def argument(self, value: str | bytes | int) -> str:
         """Return the expression for an argument."""
@@ -226,6 +228,7 @@ class JavaScript(Language):
 
     name = "javascript"
     stack_signal = signal.SIGINT
+    awaiting = "await "
 
     def creation(self, owner: str, method: str, variable: str, arguments: str) -> str:
         """Return the statement that makes an object."""

@@ -44,6 +44,8 @@ class Operation:
     returns_time: bool = False
     has_alternative: bool = False
     """Whether an optional operation may take its place, which the target's adapter decides."""
+    is_poll: bool = False
+    """Whether it only returns a list of what has happened since its last call."""
 
     @property
     def owner(self) -> str:

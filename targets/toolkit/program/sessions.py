@@ -48,11 +48,24 @@ def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange
     return found
 
 
+def without_idle_polls(interface: Interface, exchanges: Sequence[Exchange]) -> list[Exchange]:
+    """Return the calls without the polls that have found nothing, unless that is the result."""
+    kept: list[Exchange] = []
+    for index, exchange in enumerate(exchanges, 1):
+        is_poll = interface.operation(exchange.request.operation).is_poll
+        if is_poll and exchange.reply == Reply(Status.OK, []):
+            is_repeat = bool(kept) and kept[-1].request == exchange.request
+            if is_repeat or index < len(exchanges):
+                continue
+        kept.append(exchange)
+    return kept
+
+
 def _setting_time(language: Language, before_ms: int | None, time_ms: int) -> Step:
     remark = _date(time_ms)
     if before_ms is not None:
         remark = f"{(time_ms - before_ms) / 1000:.15g} s later"
-    call = f"{language.function('set_time_ms')}({time_ms}){language.terminator}"
+    call = f"{language.awaiting}{language.function('set_time_ms')}({time_ms}){language.terminator}"
     return Step(f"{call} {COMMENT}{remark}")
 
 

@@ -2,12 +2,15 @@
 
 import os
 import sys
+import time
 
 import psutil
 import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, Timeline
 from fuzzfarm.targets.kv.subjects.program import INTERFACES
+from fuzzfarm.targets.support import effort
+from fuzzfarm.targets.toolkit.program import connection
 from fuzzfarm.targets.toolkit.program.calling import Program
 from fuzzfarm.targets.toolkit.program.known_stacks import INTERVAL, KnownStacks
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, InputError, ProgramCrash, ProgramError
@@ -29,6 +32,8 @@ for line in requests:
         sys.exit("the last words")
     if key == b"sleep":
         time.sleep(1000)
+    if key == b"nap":
+        time.sleep(0.01)
     answers = {b"twice": "ok 1\\nok 2", b"no": "reject s6e6f", b"unfilled": "error s6869"}
     print(answers.get(key, f"ok [ {os.getpid()} {now} {words[0]} {len(key)} ]"), file=replies)
 """
@@ -157,6 +162,22 @@ def test_requests_have_the_virtual_time_and_a_forward_clock_is_restarted(started
             answers.append(instance.get("a"))
     assert {answer[1] for answer in answers} == {1000 * BEGIN_S + 1500}
     assert len({answer[0] for answer in answers}) == processes
+
+
+def test_a_forward_clock_does_not_run_on_to_a_later_test_case(started):
+    store, pids = store_of(started("forward-only")), set()
+    for begin_s in (BEGIN_S, BEGIN_S + 10**8):
+        with Timeline(begin_s=begin_s):
+            pids.add(store().get("a")[0])
+    assert len(pids) == 2
+
+
+def test_the_time_of_a_call_counts_as_effort_of_the_search(started, monkeypatch):
+    monkeypatch.setattr(time, "process_time", lambda: 0.0)
+    clock = effort.Clock()
+    monkeypatch.setattr(connection, "clock", clock)
+    get(started(), "nap")
+    assert clock.now_s() >= 0.01
 
 
 def test_a_known_stack_stands_only_for_its_own_place_and_is_taken_again_at_times():
