@@ -165,6 +165,8 @@ class Parts:
     """The things that the callbacks of its jobs may do."""
     rejections: tuple[type[Exception], ...] | None = None
     """The further errors that reject an invalid expression, or None if it gets only valid ones."""
+    known_matches: dict[tuple[str, datetime.datetime], bool] | None = None
+    """Whether new instances have taken a minute for a match, if making one may cost a restart."""
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")

@@ -16,6 +16,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import uncalled_methods
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
@@ -220,6 +221,7 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
             has_timers=shape.has_timers,
             waits_one_interval=shape.waits_one_interval,
             behaviors=tuple(_behaviors(sampler, shape)),
+            known_matches={} if isinstance(sampler.code, ProgramCode) else None,
             code=sampler.code,
             form=shape.form,
             calls={"create": shape.constructor, **calls},

@@ -23,6 +23,7 @@ from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 
+_MOST_KNOWN_MATCHES: Final = 50_000
 _ORDINARY: Final = datetime.datetime(2021, 7, 14, 12, 30, tzinfo=datetime.UTC)
 """A time that is far from the end of any unit, where a search may have bugs of its own."""
 
@@ -115,6 +116,17 @@ def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
 
 def _is_due(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
     """Return whether a new instance of the subject takes this minute for a match."""
+    known = parts.known_matches
+    if known is None:
+        return _ask_new_instance(parts, expression, moment)
+    if len(known) >= _MOST_KNOWN_MATCHES:
+        known.clear()
+    if (expression, moment) not in known:
+        known[expression, moment] = _ask_new_instance(parts, expression, moment)
+    return known[expression, moment]
+
+
+def _ask_new_instance(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
     at_s = moment.timestamp()
     with timeline_of(parts, at_s - 30) as timeline:
         if parts.next_time is not None:
