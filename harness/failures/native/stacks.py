@@ -56,6 +56,11 @@ _SYSTEM_FILE = re.compile(
     r"|/include/python3"
     r"|(?:^|/)(?:Objects|Python|Include|Programs)/[\w/.]+\.[ch]$|(?:^|/)Modules/main\.c$"
 )
+_GLIBC_FILE = re.compile(
+    r"(?:\.\./)?(?:string|stdlib|stdio-common|libio|malloc|nptl|time|wcsmbs|locale|ctype|posix"
+    r"|include)/[\w-]+\.[chS]"
+)
+"""The paths in glibc, as GCC's sanitizers print them. A project may have the same folders."""
 _SYSTEM_BINARY = re.compile(
     r"(?:lib(?:c|m|pthread|[almt]san|ubsan|stdc\+\+|c\+\+(?:abi)?|gcc_s|ffi)|(?:lib)?python)"
     r"(?:[-.\d].*)?|ld-.*|libclang_rt.*|\w+_with_fuzzer\.so|core_with(?:out)?_libfuzzer.*"
@@ -132,13 +137,26 @@ def rust_backtrace(lines: Sequence[str]) -> list[NativeFrame]:
 
 def own_frames(calls: Sequence[NativeFrame]) -> tuple[Frame, ...]:
     """Return the frames outside the runtimes and standard libraries, outermost first."""
-    own = [call for call in calls if call.function and not is_system(call)]
+    own = [call for call in _without_glibc(calls) if call.function and not is_system(call)]
     if any(call.line and not _HARNESS.fullmatch(call.function) for call in own):
         # The program has debug information, so code without it was linked in from a runtime.
         own = [call for call in own if call.file or ".so" in call.binary]
     if len(own) > 1 and own[-1].function == "main":
         own.pop()
     return tuple(frame_of(call) for call in reversed(own))
+
+
+def _without_glibc(calls: Sequence[NativeFrame]) -> list[NativeFrame]:
+    """Remove the calls in glibc's folders that a function of a runtime has made."""
+    kept: list[NativeFrame] = []
+    is_in_runtime = False
+    for call in reversed(calls):
+        is_entry = _HARNESS.fullmatch(call.function) is not None
+        if is_in_runtime and not is_entry and _GLIBC_FILE.fullmatch(call.file):
+            continue
+        is_in_runtime = is_system(call)
+        kept.append(call)
+    return kept[::-1]
 
 
 def is_system(call: NativeFrame) -> bool:

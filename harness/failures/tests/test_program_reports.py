@@ -1,5 +1,7 @@
 """The names of a program's crashes, given the stacks that it has printed."""
 
+import pytest
+
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.program_reports import failure_of_crash
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
@@ -50,6 +52,25 @@ def test_a_call_that_was_stopped_early_is_the_known_hang_only_inside_its_loop(tm
     earlier = [[inner, outer]]
     assert title(hang(inner, earlier=earlier), ()) == "hang in scan"
     assert title(hang(stack(tmp_path, "other"), earlier=earlier), ()) == "hang in other"
+
+
+@pytest.mark.parametrize(
+    "inner",
+    [
+        ["__strstr_generic ../string/strstr.c:84", "__interceptor_strstr libsanitizer/a.inc:9"],
+        ["str_to_mpn stdlib/strtod_l.c:380", "__GI_____strtod_l_internal stdlib/strtod_l.c:1244"],
+        [
+            "outstring_func stdio-common/vfprintf-internal.c:239",
+            "__vsnprintf_internal libio/vsnprintf.c:114",
+            "__interceptor_vsnprintf libsanitizer/a.inc:9",
+        ],
+    ],
+)
+def test_a_hang_is_not_named_after_a_c_library_with_debug_information(inner):
+    calls = [*inner, "spin string/keel.c:13", "main string/main.c:5", "__libc_start_main a.c:1"]
+    lines = ["==7==ERROR: AddressSanitizer: ABRT on unknown address 0x7 (pc 0x1 bp 0x2 sp 0x3 T0)"]
+    lines += (f"    #{at} 0x55 in {call}" for at, call in enumerate(calls))
+    assert title(hang("\n".join(lines)), ()) == "hang in spin"
 
 
 def test_an_abort_is_named_without_the_frames_of_the_glue(tmp_path):
