@@ -16,6 +16,7 @@ from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.events.records import (
+    ActivityTime,
     ApiTotals,
     DiffExample,
     FailingCase,
@@ -408,6 +409,7 @@ class JobFinished(NamedTuple):
     trend: Trend | None = None
     """None if the run keeps no history, as a gate does not."""
     rules: tuple[RuleCount, ...] = ()
+    activities: tuple[ActivityTime, ...] = ()
 
 
 class DifferenceFound(NamedTuple):

@@ -26,6 +26,13 @@ class StrategyTotals(TypedDict):
     crashes: int
 
 
+class ActivityTime(TypedDict):
+    """The time that one kind of work has taken for a job, such as `corpus` or `search`."""
+
+    name: str
+    spent_s: float
+
+
 class LeftOutCallable(TypedDict):
     """A callable or module that a job did not call, with the reason."""
 

@@ -16,6 +16,7 @@ from fuzzfarm.harness.runs.confirmation.culprit_search import Names
 from fuzzfarm.harness.runs.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symptom
 from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.workers.timing.activities import Activity
 from fuzzfarm.targets.frontends.pytest.stored import stored
 from fuzzfarm.targets.support.platform import host
 
@@ -140,6 +141,11 @@ class DiagnosingTrials(Trials):
         while self._cases:
             verdicts += self._close()
         return verdicts + super().abandon()
+
+    def _charge(self, job: Job, activity: Activity, spent_s: float) -> None:
+        for running in self._jobs:
+            if running.job.name == job.name:
+                running.totals.elsewhere_s[activity] += spent_s
 
     def _dismiss(self, suspect: Suspect) -> None:
         """Let the health check count the executions with this failure as blocked."""

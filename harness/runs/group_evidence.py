@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.timing.activities import Activity
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.spectrum_collection import CrashToMeasure, SpectrumProcess
@@ -72,6 +73,9 @@ class Collector:
         if collection is not None:
             with contextlib.suppress(OSError):  # groups also form without this evidence
                 collection.finish()
+            for running in self._slots.jobs:
+                if running.job.name == collection.job.name:
+                    running.totals.elsewhere_s[Activity.TRACING] += collection.elapsed_s
 
     def _begin_round(self, end_s: float) -> None:
         from fuzzfarm.harness.runs.spectrum_collection import (  # few runs get this far

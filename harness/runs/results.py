@@ -116,6 +116,7 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
         unit="schedule" if running.job.engine.capabilities.repeats_trials else "execution",
         plateau_s=totals.plateau_s,
         strategies=totals.strategies,
+        activities=totals.activities(running.start_s or 0.0, active_s),
         api=totals.api,
         rules=rule_counts(totals.rules),
     )

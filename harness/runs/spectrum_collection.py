@@ -95,7 +95,8 @@ class SpectrumProcess:
         self, home: Home, batch: Sequence[CrashToMeasure], folder: pathlib.Path, seconds: float
     ) -> None:
         self._home, self._batch, self._folder = home, batch, folder
-        self._until_s = time.monotonic() + seconds
+        self._began_s = time.monotonic()
+        self._until_s = self._began_s + seconds
         folder.mkdir(parents=True)
         failing = []
         for crash, job in batch:
@@ -113,8 +114,13 @@ class SpectrumProcess:
             failing, _sample(home, jobs), loaders, self._until_s - ANSWER_S
         )
         spectra.write_request(folder, request)
-        first = batch[0].job
-        self._worker = Worker(_PROGRAM(first.setting), first.spec(folder))
+        self.job = batch[0].job
+        self._worker = Worker(_PROGRAM(self.job.setting), self.job.spec(folder))
+
+    @property
+    def elapsed_s(self) -> float:
+        """The wall-clock seconds since the child was started."""
+        return time.monotonic() - self._began_s
 
     def is_over(self) -> bool:
         """Return whether the child has ended or its time is up, without blocking."""

@@ -7,7 +7,7 @@ import dataclasses
 from typing import NamedTuple, cast
 
 from fuzzfarm.harness.events.event_fields import converted
-from fuzzfarm.harness.events.records import ApiTotals, StrategyTotals
+from fuzzfarm.harness.events.records import ActivityTime, ApiTotals, StrategyTotals
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.messages import (
     IMPORTED,
@@ -17,6 +17,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Evidence,
     Progress,
 )
+from fuzzfarm.harness.workers.timing.activities import Activity
 
 
 class Gain(NamedTuple):
@@ -95,6 +96,28 @@ class Totals:
     _rules_before: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     _strategies: list[dict[str, dict[str, float]]] = dataclasses.field(default_factory=list)
     """The latest report about the strategies from each worker."""
+    _activities: list[dict[str, float]] = dataclasses.field(default_factory=list)
+    """The latest report about the activities from each worker."""
+    elsewhere_s: dict[Activity, float] = dataclasses.field(
+        default_factory=lambda: dict.fromkeys(Activity, 0.0)
+    )
+    """The seconds for which other processes than its workers have worked for the job."""
+
+    def activities(self, start_s: float, active_s: float) -> tuple[ActivityTime, ...]:
+        """Return the time of each activity, or nothing if the engine does not measure them."""
+        measured_s = sum(sum(report.values()) for report in self._activities)
+        if not measured_s:
+            return ()
+        # A worker that has waited for a CPU has not searched meanwhile.
+        scale = max(active_s - self.starved_working_s, 0.0) / measured_s
+        seconds = self.elsewhere_s | {Activity.START: start_s}
+        for report in self._activities:
+            for name, spent_s in report.items():
+                seconds[Activity(name)] += min(scale, 1.0) * spent_s
+        return tuple(
+            ActivityTime(name=activity.value, spent_s=round(spent_s, 3))
+            for activity, spent_s in seconds.items()
+        )
 
     @property
     def strategies(self) -> tuple[StrategyTotals, ...]:
@@ -153,6 +176,7 @@ class Totals:
         self._untested_before, self._rejections_before = self.untested, self.rejections
         self._rules_before = self.rules
         self._strategies.append({})
+        self._activities.append({})
         self._has_called_before = self.uncalled == ""
 
     def add_evidence(self, evidence: Evidence) -> None:
@@ -188,5 +212,6 @@ class Totals:
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)
         self.rules = self._rules_before + collections.Counter(progress.rules)
         self._strategies[-1:] = [progress.strategies or {}]
+        self._activities[-1:] = [progress.activities or {}]
         silent = frozenset(progress.silent)
         self.silent = silent if self.silent is None else self.silent & silent

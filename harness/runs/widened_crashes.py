@@ -31,6 +31,7 @@ from fuzzfarm.harness.runs.confirmation.reproduction import SURE_HANG
 from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.workers.timing.activities import Activity
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -73,10 +74,11 @@ class WidenedCrashes:
         for running in due:
             if time.monotonic() > end_s and not self._findings.crashes_of(running.job):
                 break  # a job without failures has no news, and its older baseline still holds
-            own = self._baselines[running]
+            own, began_s = self._baselines[running], time.monotonic()
             with progress.phase("replaying the inputs that passed before"):
                 candidates = own.renew(limit_s / max(failing, 1))
                 confirmed = [*self._confirmed(running.job, candidates)]
+            running.totals.elsewhere_s[Activity.CORPUS] += time.monotonic() - began_s
             for failed in confirmed:
                 # The crash may have been dismissed meanwhile.
                 with contextlib.suppress(FarmError):

@@ -28,6 +28,7 @@ from fuzzfarm.harness.workers.leak_detection import leaks
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.messages import Blocked, Evidence, FailureSeen, FurtherInput
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.targets.toolkit import doubts, input_sequences, remarks
 
 if TYPE_CHECKING:
@@ -274,6 +275,7 @@ class FailureRecorder:
         is_smaller = is_worth_it(size, self._smallest[fingerprint], takes_any)
         return self.examples.is_better(fingerprint, error, data, is_smaller=is_smaller)
 
+    @stopwatch.doing(Activity.CONFIRMING)
     def _report(
         self, fingerprint: str, failure: Failure, data: bytes, error: BaseException
     ) -> None:

@@ -49,6 +49,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Refused,
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support import effort
 from fuzzfarm.targets.support.effort import clock
@@ -147,6 +148,7 @@ class AtherisWorker:
         """Switch on the limits and the monitors, and report that executions begin."""
         self._counters.begin()
         self._watch.start()
+        stopwatch.start()
         self._channel.send_ready()
         limits.limit_memory(self._loaded.check.memory_mib)
         if self._leaks is not None:
@@ -158,7 +160,8 @@ class AtherisWorker:
         seeds = files_in(spec.seeds if self._intake else (*spec.seeds, spec.corpus))
         scheduler = Scheduler(self._strategies(seeds))
         self._start()
-        free = self._run_first(seeds)
+        with stopwatch.doing(Activity.CORPUS):
+            free = self._run_first(seeds)
         self._send_coverage(INITIAL)
         if spec.executions >= 0:
             self._limit = spec.executions + free
@@ -212,7 +215,8 @@ class AtherisWorker:
             if clock.is_counted and not self._intake.backlog.has_waiting:
                 with self._by_the_clock():  # the look for new inputs may use the subject's modules
                     portion = iter([*portion])
-            self._intake.take(portion)
+            with stopwatch.doing(Activity.CORPUS):
+                self._intake.take(portion)
             self._send_coverage(IMPORTED)
 
     def _by_the_clock(self) -> contextlib.AbstractContextManager[None]:
@@ -297,6 +301,7 @@ class AtherisWorker:
             strategies={
                 account.name: account.totals() for account in accounts if account.executions
             },
+            activities=stopwatch.totals(),
             api=api,
             uncalled=uncalled,
         )

@@ -35,6 +35,7 @@ from fuzzfarm.harness.workers.failure_recorder import recent_inputs
 from fuzzfarm.harness.workers.instrumentation import missing_coverage
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
@@ -135,6 +136,7 @@ class ChoicesWorker:
             untested=remarks.untested_counts() | rejected,
             rejections=remarks.rejection_counts(),
             rules=dict(rules.counts),
+            activities=stopwatch.totals(),
         )
         self._channel.send(progress)
 
@@ -145,6 +147,7 @@ class ChoicesWorker:
         """
         search, shelf = self._search, self._shelf
         self._watch.start()
+        stopwatch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
@@ -199,6 +202,7 @@ class ChoicesWorker:
             self._shelf.judge(item, self._search_for(item.data), added=added)
         return bool(added)
 
+    @stopwatch.doing(Activity.CORPUS)
     def _replay(self, data: bytes) -> bool | None:
         """Run a stored input, and return whether it was added to the pool.
 

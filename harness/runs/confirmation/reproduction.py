@@ -23,6 +23,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.runs.confirmation import fatal_inputs, preceding_inputs
+from fuzzfarm.harness.workers.timing.activities import Activity
 from fuzzfarm.targets.toolkit import doubts
 
 UNSEEN = Failure("regression", "")
@@ -169,6 +170,15 @@ class _Trial:
         """Whether the result of the run depends on the verdict."""
         return self.stage < _Stage.SHORTENING
 
+    @property
+    def activity(self) -> Activity:
+        """The kind of work that the current replay is."""
+        if self.stage is _Stage.SHORTENING:
+            return Activity.SHRINKING
+        if self.suspect.regression in ("", *ReplayPurpose):
+            return Activity.CONFIRMING
+        return Activity.OPEN_CRASHES
+
 
 class Trials:
     """A queue of unconfirmed crashes, and the clean processes that are replaying some of them."""
@@ -253,6 +263,7 @@ class Trials:
             if outcome is None:
                 continue
             del self._running[trial]
+            self._charge(trial.suspect.job, trial.activity, time.monotonic() - trial.submitted_s)
             if trial.search is not None:
                 verdicts += self._continue_search(trial, outcome)
             elif _had_other_values(trial.suspect, outcome):
@@ -370,6 +381,9 @@ class Trials:
             trial.stage = _Stage.SHORTENING
             trial.search = fatal_inputs.shrunk(suspect.data, shrink, verdict.failure.kind)
             yield from self._continue_search(trial, None)
+
+    def _charge(self, job: Job, activity: Activity, spent_s: float) -> None:
+        """Account for the time of a replay. Only the jobs of a run have accounts."""
 
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""

@@ -112,6 +112,8 @@ class Progress(NamedTuple):
     """For a job of programs, its callables with the reasons if it tests none, and otherwise ""."""
     rules: dict[str, int] | None = None
     """The number of cases that each rule has judged or excused in this process."""
+    activities: dict[str, float] | None = None
+    """The seconds that this process has spent on each `Activity`, if it measures them."""
 
 
 INITIAL: Final = "initial"

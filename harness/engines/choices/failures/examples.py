@@ -17,6 +17,7 @@ from fuzzfarm.harness.engines.choices.failures.study import Choices, Study
 from fuzzfarm.harness.engines.choices.shrink import Shrunk, shrink
 from fuzzfarm.harness.failures.case_report import MAX_CAUSES, Cause
 from fuzzfarm.harness.workers.instrumentation.jumps import Step
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ChoiceNode,
     ConjectureData,
@@ -102,6 +103,7 @@ class FailureExamples:
         if self._wants_more() and len(self._candidates) < MAX_CANDIDATES:
             self._candidates.setdefault(branches, failing.choices)
 
+    @stopwatch.doing(Activity.SHRINKING)
     def work(self) -> None:
         """Make one attempt to shrink a test case, or look for the next one to shrink."""
         self.attempts += 1

@@ -10,6 +10,7 @@ from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.failures.signatures import Passing, with_lines
 from fuzzfarm.harness.engines.choices.values import Values
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer, Step
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ChoiceNode,
     ConjectureData,
@@ -51,6 +52,7 @@ class Study:
         self._rng = random.Random(0)
         self._values = Values(self._rng, ())
 
+    @stopwatch.doing(Activity.TRACING)
     def trace(self, choices: Choices) -> TracedCase:
         """Run a test case under the tracer, and count its jumps if it passes."""
         data, statuses = ConjectureData.for_choices(choices), []

@@ -39,6 +39,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Progress,
     Test,
 )
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.frontends.pytest.calls import Call
@@ -147,6 +148,7 @@ class SuiteEngine:
             sampled=sum(rarity.sampled for rarity in rarities),
             seen=sum(rarity.seen for rarity in rarities),
             singletons=sum(rarity.singletons for rarity in rarities),
+            activities=stopwatch.totals(),
         )
         self._channel.send(progress)
 
@@ -159,6 +161,7 @@ class SuiteEngine:
         signal.signal(signal.SIGTERM, self._stop)
         gc.set_threshold(*GC_THRESHOLDS)
         self._watch.start()
+        stopwatch.start()
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
         objections.report_left_out(self._suite, self._channel)
@@ -285,7 +288,8 @@ class SuiteEngine:
         while stored_cases and goes_on(until_s if is_load else replays_until_s):
             item = stored_cases.pop()
             if (choices := choices_of(item.data)) is not None:
-                self._shelf.judge(item, search, added=search.replay(choices))
+                with stopwatch.doing(Activity.CORPUS):
+                    self._shelf.judge(item, search, added=search.replay(choices))
         self._report_coverage(IMPORTED)
         if is_load and search.explorer.executions > before:
             self._suite.patches.undo()
@@ -331,7 +335,8 @@ class SuiteEngine:
             test.strategies[label].alone_s = BRIEF_FIRST_RUN_S if is_brief else FIRST_RUN_S
         # A deterministic run must not depend on earlier runs.
         for choices in () if self._around.deterministic else database.saved():
-            search.replay(choices)
+            with stopwatch.doing(Activity.OPEN_CRASHES):
+                search.replay(choices)
 
     def _sort(self, item: SharedInput) -> None:
         """Queue a stored test case for the next time slices of its test."""
