@@ -79,6 +79,7 @@ class Bucket:
                     "connect_timeout": CONNECT,
                     "timeout": REQUEST,
                 },
+                disable_bulk_delete=True,  # some servers lack it, and a push removes few objects
                 retry_config={"max_retries": RETRIES},
                 **settings,
             )
@@ -110,14 +111,14 @@ class Bucket:
             raise self._unreachable(error) from error
 
     def remove(self, names: Iterable[str]) -> None:
-        """Remove objects, up to 1,000 per request."""
-        try:
-            if all_ := list(names):
-                self._library.delete(self._store, all_)
-        except self._missing:
-            return  # another writer has already removed them
-        except self._errors as error:
-            raise self._unreachable(error) from error
+        """Remove objects, with one request for each."""
+        for name in names:
+            try:
+                self._library.delete(self._store, name)
+            except self._missing:
+                continue  # another writer has already removed it
+            except self._errors as error:
+                raise self._unreachable(error) from error
 
     def _unreachable(self, error: Exception) -> UnreachableError:
         """Convert an obstore error to one line, without the URLs and internal state in its text."""

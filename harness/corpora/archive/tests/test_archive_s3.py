@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import http.client
+import http.server
 import os
 import pathlib
 import re
 import shutil
 import socket
 import subprocess
+import threading
 import time
 from collections.abc import Iterator
 
 import pytest
 
 from fuzzfarm.harness.commands import fuzz
+from fuzzfarm.harness.corpora.archive.bucket import Bucket
 from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S, pause
@@ -86,6 +90,45 @@ def _answers(port: int) -> bool:
     return False
 
 
+@pytest.fixture
+def basic_server(server: Server, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Put a proxy before the server that rejects bulk deletion, and the deletion of `gone`."""
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def forward(self) -> None:
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            if self.command == "POST" or self.path.endswith("/gone"):
+                self.send_error(400 if self.command == "POST" else 404)
+                return
+            address = server.address.removeprefix("http://")
+            with contextlib.closing(http.client.HTTPConnection(address)) as connection:
+                connection.request(self.command, self.path, body, dict(self.headers))
+                response = connection.getresponse()
+                self.send_response_only(response.status)
+                for name, value in response.getheaders():
+                    if name != "Transfer-Encoding":
+                        self.send_header(name, value)
+                self.end_headers()
+                self.wfile.write(response.read())
+
+        do_GET = do_PUT = do_POST = do_DELETE = forward  # noqa: N815 - the names of http.server
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
+        monkeypatch.setenv("AWS_ENDPOINT_URL", f"http://127.0.0.1:{proxy.server_port}")
+        yield
+        proxy.shutdown()
+
+
+@pytest.mark.integration
+@pytest.mark.core
+def test_a_missing_object_does_not_stop_the_removal_of_others(basic_server: None) -> None:
+    bucket = Bucket("s3://corpora")
+    bucket.write("old", b"1")
+    bucket.remove(["gone", "old"])
+    assert bucket.sizes() == {}
+
+
 @pytest.mark.nightly
 def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib.Path) -> None:
     """The server counts the requests of both push and pull. Every input is restored."""
@@ -102,8 +145,9 @@ def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib
 
 
 @pytest.mark.integration
-def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
-    """Replaced packs are deleted from the bucket, and no input is lost."""
+@pytest.mark.core
+def test_packs_are_merged_in_a_bucket(basic_server: None, tmp_path: pathlib.Path) -> None:
+    """Replaced packs are deleted even without bulk deletion, and no input is lost."""
     home = open_home(tmp_path / "home")
     for number in range(8):
         stock(home, PARSE, some(2, number), redis="+")
