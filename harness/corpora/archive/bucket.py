@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from fuzzfarm.harness.corpora.archive.errors import GoneError, NoCredentialsError, UnreachableError
+from fuzzfarm.harness.corpora.archive.listing import stable_listing
 from fuzzfarm.harness.support.extras import needed
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -87,7 +88,10 @@ class Bucket:
             raise self._unreachable(error) from error
 
     def sizes(self) -> Mapping[str, int]:
-        """Return the size of each object directly under the prefix, with one request per 1,000."""
+        """Return the size of each object directly under the prefix."""
+        return stable_listing(self._list_once)
+
+    def _list_once(self) -> dict[str, int]:
         try:
             found = self._library.list_with_delimiter(self._store)["objects"]
         except self._errors as error:

@@ -114,6 +114,10 @@ class _Pull:
             if self._done >= now[0] and (not self._shrunk() or now == before):
                 break
             before = now
+        if not self._done.issuperset(self._held.packs):
+            raise UnreachableError(
+                f"{self._held.place.label}: other machines keep replacing its packs: pull again"
+            )
 
     def _shrunk(self) -> int:
         """Return how many fewer inputs the packs list than the remote's tally records."""

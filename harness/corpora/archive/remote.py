@@ -10,6 +10,7 @@ from typing import Protocol
 
 from fuzzfarm.harness.corpora.archive.bucket import SCHEME, Bucket
 from fuzzfarm.harness.corpora.archive.errors import GoneError, UnreachableError
+from fuzzfarm.harness.corpora.archive.listing import stable_listing
 from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -47,12 +48,13 @@ class Folder:
 
     def sizes(self) -> Mapping[str, int]:
         """Return the size of each regular file by name, or nothing if the folder does not exist."""
+        return stable_listing(self._list_once)
+
+    def _list_once(self) -> dict[str, int | None]:
         try:
             with os.scandir(self._path) as found:
                 return {
-                    item.name: item.stat().st_size
-                    for item in found
-                    if item.is_file(follow_symlinks=False)
+                    item.name: _size(item) for item in found if item.is_file(follow_symlinks=False)
                 }
         except FileNotFoundError:
             return {}
@@ -86,6 +88,13 @@ class Folder:
 
     def _unreachable(self, error: OSError) -> UnreachableError:
         return UnreachableError(f"{self.label}: {error.strerror or error}; {POSSIBLE}")
+
+
+def _size(item: os.DirEntry[str]) -> int | None:
+    try:
+        return item.stat().st_size
+    except FileNotFoundError:  # a writer has renamed or removed it
+        return None
 
 
 def open_place(text: str) -> Remote:

@@ -19,6 +19,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.harness.corpora.archive.errors import GoneError
+from fuzzfarm.harness.corpora.archive.listing import MOST_LISTINGS
 from fuzzfarm.harness.corpora.archive.pack import (
     ELSEWHERE,
     MOST_BYTES,
@@ -83,6 +84,15 @@ class Holdings:
         return max(self.tallies.values(), key=lambda tally: tally.time_s, default=None)
 
     def read_indexes(self) -> None:
+        """Read the index of each pack, and look for the replacement of any that has vanished."""
+        self._read_listed_indexes()
+        for _ in range(MOST_LISTINGS):
+            if len(self.packs) == sum(name.endswith(PACK) for name in self.objects):
+                break
+            self.look()
+            self._read_listed_indexes()
+
+    def _read_listed_indexes(self) -> None:
         """Read the index of each pack, and forget the packs that have been removed meanwhile."""
         for name in [*self.packs]:
             if name not in self.indexes and name not in self.problems:
