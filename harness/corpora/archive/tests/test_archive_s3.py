@@ -111,7 +111,7 @@ def basic_server(server: Server, monkeypatch: pytest.MonkeyPatch) -> Iterator[No
                 self.end_headers()
                 self.wfile.write(response.read())
 
-        do_GET = do_PUT = do_POST = do_DELETE = forward  # noqa: N815 - the names of http.server
+        do_GET = do_PUT = do_POST = do_DELETE = forward
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
         threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
