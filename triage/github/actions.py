@@ -131,6 +131,17 @@ class Reopen(_ForCrashes):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Replace(_ForCrashes):
+    """File a copy of a closed and locked issue instead of reopening it.
+
+    `steps` were planned for the locked issue, and are applied to the new one.
+    """
+
+    thread: Thread
+    steps: tuple[Reopen | Relist, ...]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Heal(_ForCrashes):
     """Close an issue that was filed twice as a duplicate of issue `keeper`, and unmark it."""
 
@@ -155,4 +166,4 @@ class Skip(_ForCrashes):
     """The option whose limit holds a new issue back until a later run, or empty."""
 
 
-Action = Create | Relist | Adopt | Update | Widen | Close | Reopen | Heal | Private | Skip
+Action = Create | Relist | Adopt | Update | Widen | Close | Reopen | Replace | Heal | Private | Skip

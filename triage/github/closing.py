@@ -54,6 +54,8 @@ def is_outdated(comment: Comment, action: Reopen) -> bool:
 def is_due(crash: Crash, thread: Thread, view: KnownIssues, passed: Trial) -> bool:
     """Return whether the issue of a fixed crash still needs to be closed, or its comment."""
     last = last_step(crash, thread, view.trusted(thread))
+    if last is None and thread.is_locked and thread.reason == "reopened":
+        return False  # a person has reopened it, and no comment could record our closing
     if last is None or last.what != "closed":
         return thread.is_open or not _is_posted(crash, thread, "closed")
     # Someone reopened it, and only a newer version closes it again.

@@ -16,11 +16,13 @@ from fuzzfarm.triage.github.actions import (
     FilingRules,
     Heal,
     Private,
+    Replace,
     Skip,
     Update,
     Widen,
 )
 from fuzzfarm.triage.github.group_decisions import regrouped
+from fuzzfarm.triage.github.locked_issues import respecting_locks
 from fuzzfarm.triage.github.occurrences import OccurrenceTotals
 from fuzzfarm.triage.github.threads import CrashIssues, KnownIssues, Thread, ids, matching, place
 
@@ -47,13 +49,17 @@ def plan(candidates: Iterable[Candidate], view: KnownIssues, rules: FilingRules)
                 case Heal(crash=crash, thread=thread, keeper=keeper):
                     text = markers.disowned(thread.body, crash.id, keeper)
                     view = view.having(dataclasses.replace(thread, body=text))
-    actions = regrouped(actions, chosen, view, rules)
-    new = sorted((action for action in actions if isinstance(action, Create)), key=urgency)
-    changes = [action for action in actions if not isinstance(action, Create)]
+    actions = list(respecting_locks(regrouped(actions, chosen, view, rules)))
+    new = sorted(
+        (action for action in actions if isinstance(action, Create | Replace)), key=urgency
+    )
+    changes = [action for action in actions if not isinstance(action, Create | Replace)]
     return [*changes, *_limited(new, view, rules)]
 
 
-def _limited(new: list[Create], view: KnownIssues, rules: FilingRules) -> Iterator[Action]:
+def _limited(
+    new: list[Create | Replace], view: KnownIssues, rules: FilingRules
+) -> Iterator[Action]:
     """Yield the new issues that the limits allow, and postpone the others."""
     allowed = max(0, rules.cap - filed_today(view, rules.now_s))
     option, why = "--cap", f"the cap of {rules.cap} new issues in 24 hours is reached"
@@ -66,7 +72,7 @@ def _limited(new: list[Create], view: KnownIssues, rules: FilingRules) -> Iterat
         yield Skip(create.crash, reason, postponed_by=option, others=create.others)
 
 
-def urgency(create: Create) -> tuple[Rank, int, float, str]:
+def urgency(create: Create | Replace) -> tuple[Rank, int, float, str]:
     """Return the sort key for filing: the most harmful first, then the largest, then the oldest."""
     rank = min(map(rank_of, create.crashes))
     return (rank, -len(create.others), create.crash.first_s, create.crash.id)

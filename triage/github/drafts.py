@@ -16,6 +16,7 @@ from fuzzfarm.triage.github.actions import (
     Heal,
     Relist,
     Reopen,
+    Replace,
     Update,
     Widen,
 )
@@ -69,6 +70,10 @@ class Drafter:
             case Create():
                 text = body.issue(crash, self.content_of(crash), action.others, action.group)
                 return IssueDraft(body.title(crash), body.labels(crash), text)
+            case Replace(thread=locked):
+                # The labels of people and bots, such as "outdated", describe the old issue.
+                text = markers.replacing(locked.body, locked.number)
+                return IssueDraft(locked.title, body.labels(crash), text)
             case Adopt():
                 text = adopted(crash, thread or action.thread).body
             case Heal():
@@ -77,7 +82,7 @@ class Drafter:
                 comment = body.tally(crash, action.total)
             case Widen():
                 comment = body.widened(crash)
-            case Close():
+            case Close() if not action.thread.is_locked:
                 comment = body.closed(crash, action.passed, action.count)
             case Reopen():
                 is_listed = bool(roster.read((thread or action.thread).body))
@@ -93,5 +98,5 @@ class Drafter:
         new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
         return IssueDraft(
             body="" if change.body == thread.body else change.body,
-            comment=body.joined(new, thread.number) if new else "",
+            comment=body.joined(new, thread.number) if new and not action.target.is_locked else "",
         )

@@ -26,6 +26,8 @@ from fuzzfarm.triage.github.actions import (
     Private,
     Relist,
     Reopen,
+    Replace,
+    Skip,
     Update,
     Widen,
 )
@@ -96,8 +98,8 @@ class Filing:
             try:
                 thread = self._reread(listed) if listed.comments is None else listed
                 notice = IssueReview(thread, self.view, evidence, self.rules).notice()
-                if notice and notice.comment:  # another machine may have acted in the meantime
-                    thread = self._refreshed(thread)
+                if notice and (notice.comment or notice.closes_as):
+                    thread = self._refreshed(thread)  # another machine may have acted meanwhile
                     notice = IssueReview(thread, self.view, evidence, self.rules).notice()
             except RejectedRequest as refused:
                 if refused.status not in (404, 410):
@@ -122,7 +124,7 @@ class Filing:
         except RejectedRequest as refused:
             if not _is_about_one(refused, notice):
                 raise
-            # A locked issue would otherwise fail every night.
+            # The issue may have been locked or deleted since it was read.
             return dataclasses.replace(notice.described(), what="skip", why=str(refused))
         return notice.described()
 
@@ -146,6 +148,8 @@ class Filing:
         match action:
             case Create():
                 yield from self._create(action)
+            case Replace():
+                yield from self._replace(action)
             case Private():
                 yield self._private(action)
             case _:
@@ -247,6 +251,8 @@ class Filing:
 
     def _post_step(self, action: Close | Reopen, thread: Thread) -> Thread:
         """Post the closing or reopening comment, unless another machine has already done so."""
+        if thread.is_locked or action.thread.is_locked:
+            return thread
         text = self._draft(action, thread).comment
         step = markers.read_step(text)
         outdated = {
@@ -287,13 +293,26 @@ class Filing:
         if self._existing_issues(action):
             yield from self._follow(action)
             return
-        draft = self._draft(action)
 
         def created() -> Thread | None:
             """Look the issue up, as a request without an answer may still have created it."""
             self._existing_issues(action)
             return next(iter(matching(crash, self.view)), None)
 
+        thread = self._file(action, created)
+        yield Done("create", crash, thread.number, thread.url, body.title(crash), action.others)
+        others = self._existing_issues(action) - {thread.number}
+        # Every machine that notices the race makes the same edit to resolve it. After a timeout, a
+        # machine does not even know which of the issues it created.
+        if len(matching(crash, self.view)) > 1:
+            yield from self._follow(action)
+        elif others and min(others) < thread.number:  # it was filed for another crash of the group
+            yield self._change(Heal(crash, thread, min(others)))
+            yield from self._follow(action)
+
+    def _file(self, action: Create | Replace, created: Callable[[], Thread | None]) -> Thread:
+        """Create and record an issue. After a failed request, `created` looks whether it exists."""
+        draft = self._draft(action)
         thread = self.tracker.create(draft.title, draft.body, draft.labels, created)
         self.view = self.view.having(thread)
         for member in action.crashes:
@@ -304,15 +323,29 @@ class Filing:
                 "other machines cannot find the issue; give the token write access to issues, "
                 "add the label by hand, and run the command again"
             )
-        yield Done("create", crash, thread.number, thread.url, body.title(crash), action.others)
-        others = self._existing_issues(action) - {thread.number}
-        # Every machine that notices the race makes the same edit to resolve it. After a timeout, a
-        # machine does not even know which of the issues it created.
-        if len(matching(crash, self.view)) > 1:
-            yield from self._follow(action)
-        elif others and min(others) < thread.number:  # it was filed for another crash of the group
-            yield self._change(Heal(crash, thread, min(others)))
-            yield from self._follow(action)
+        return thread
+
+    def _replace(self, action: Replace) -> Iterator[Done]:
+        """File the replacement of a locked issue unless another machine has, and update it."""
+
+        def existing() -> Thread | None:
+            self._add_listing(self.tracker.newer(self.listed))
+            return self.view.replacement(action.thread.number)
+
+        if (thread := existing()) is None:
+            own = self._file(action, existing)
+            yield dataclasses.replace(describe(action), number=own.number, url=own.url)
+            thread = existing() or own
+            if thread.number != own.number:
+                yield self._change(Heal(action.crash, own, thread.number))
+        else:
+            yield describe(Skip(action.crash, "another machine has just filed it again", thread))
+        for step in action.steps:
+            if isinstance(step, Relist):
+                self._change(dataclasses.replace(step, thread=thread, target=thread))
+            else:
+                self._change(dataclasses.replace(step, thread=thread))
+        yield from (done for done in self._follow(action) if done.what != "skip")
 
     def _existing_issues(self, action: Create) -> set[int]:
         """Read the newest issues into the view, and return the numbers of the crashes' ones."""
@@ -334,13 +367,14 @@ class Filing:
         self.view = self.view.having(*threads)
         self.listed = max((self.listed, *(thread.number for thread in threads)))
 
-    def _follow(self, create: Create) -> Iterator[Done]:
+    def _follow(self, create: Create | Replace) -> Iterator[Done]:
         """Plan and run the actions for crashes whose issue has turned out to exist."""
-        candidates = [Candidate(crash, group=create.group) for crash in create.crashes]
+        group = create.group if isinstance(create, Create) else None
+        candidates = [Candidate(crash, group=group) for crash in create.crashes]
         for candidate in candidates:
             self._read(candidate)
         for action in plan(candidates, self.view, self.rules):
-            if not isinstance(action, Create):
+            if not isinstance(action, Create | Replace):
                 yield from self._run(action)
 
     def _private(self, action: Private) -> Done:
@@ -375,4 +409,4 @@ def _is_about_one(refused: RejectedRequest, action: Action | Notice) -> bool:
     if refused.status == 422:
         return True
     locked = refused.status == 403 and "lock" in str(refused).lower()
-    return not isinstance(action, Create) and (locked or refused.status in (404, 410))
+    return not isinstance(action, Create | Replace) and (locked or refused.status in (404, 410))

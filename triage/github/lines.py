@@ -15,6 +15,7 @@ from fuzzfarm.triage.github.actions import (
     Private,
     Relist,
     Reopen,
+    Replace,
     Skip,
     Update,
     Widen,
@@ -54,6 +55,9 @@ def describe(action: Action) -> Done:
     """Return the description of an action, whether it was run or only planned."""
     if isinstance(action, Create):
         return Done("create", action.crash, why=body.title(action.crash), others=action.others)
+    if isinstance(action, Replace):
+        why = f"the bug is back, and its issue #{action.thread.number} is locked"
+        return Done("create", action.crash, why=why, others=action.others)
     if isinstance(action, Private):
         return Done("private", action.crash, why=action.reason)
     number, url = (action.thread.number, action.thread.url) if action.thread else (None, "")

@@ -27,6 +27,7 @@ _REPLAYED = re.compile(r"<!-- fuzzfarm replayed (\d{1,12}(?:\.\d{1,20})?) -->")
 _SOURCE = re.compile(r"<!-- fuzzfarm source ([+\w]{1,100}) -->")
 _FILER = re.compile(r"<!-- fuzzfarm filer ([0-9a-f]{12}) -->")
 _DISMISSAL = re.compile(r"\n?<!-- fuzzfarm dismissed (\d{1,12}\.\d{1,20}) -->")
+_REPLACES = re.compile(r"^.*<!-- fuzzfarm replaces #(\d{1,12}) -->\s*", re.MULTILINE)
 
 UNVERIFIED = "<!-- fuzzfarm unverified -->"
 """The marker of the comment that explains why an issue cannot be verified."""
@@ -48,6 +49,20 @@ def disowned(body: str, crash: str, number: int) -> str:
     marked = _OWNER.sub(lambda found: f"<!-- fuzzfarm duplicate of #{number}: {found[1]} -->", body)
     note = f"Duplicate of #{number}: two machines filed {crash} at the same moment.\n\n"
     return f"{note}{_MEMBER.sub('', marked)}"
+
+
+def replacing(body: str, number: int) -> str:
+    """Return the body of the locked issue `number`, rewritten for the issue that replaces it."""
+    note = f"This bug is back. Its description is copied from #{number}, which is locked."
+    description = _REPLACES.sub("", without_dismissal(body))
+    return f"{note} <!-- fuzzfarm replaces #{number} -->\n\n{description}"
+
+
+@functools.lru_cache(1024)  # called for each pair of crash and issue, and bodies are long
+def read_replaced(body: str) -> int | None:
+    """Return the number of the locked issue that the one with this body replaces, or None."""
+    found = _REPLACES.search(body)
+    return int(found[1]) if found and not is_disowned(body) else None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

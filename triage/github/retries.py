@@ -161,6 +161,8 @@ def refusal(status: int, message: str, repo: str) -> str:
     match status:
         case 401:
             return f"GitHub does not accept the token ({message}); set GITHUB_TOKEN to a valid one"
+        case 403 if "is locked" in message:
+            return f"the issue has just been locked ({message}); run the command again"
         case 403:
             return (
                 f"the token lacks permission in {repo} ({message}); it needs write access to issues"

@@ -65,6 +65,7 @@ class Thread:
 
     It is 0 if GitHub links no issue of this repository, and None if GitHub has not been asked yet.
     """
+    is_locked: bool = False
 
     @property
     def is_ours(self) -> bool:
@@ -126,6 +127,17 @@ class KnownIssues:
         If the account is unknown, every comment passed here counts as its own.
         """
         return not self.login or comment.author == self.login
+
+    def replacement(self, number: int) -> Thread | None:
+        """Return the issue that was filed because issue `number` was locked, or None."""
+        found = (
+            thread
+            for thread in self.threads.values()
+            if thread.number > number
+            and thread.is_ours
+            and markers.read_replaced(thread.body) == number
+        )
+        return min(found, key=lambda thread: thread.number, default=None)
 
     def having(self, *threads: Thread) -> KnownIssues:
         """Return the view with these issues added or replaced."""
@@ -203,6 +215,7 @@ def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
         return thread.number == noted and not markers.is_disowned(thread.body)
 
     found = [thread for _, thread in sorted(view.threads.items()) if is_its(thread)]
+    found = _without_replaced(found)
     if any(crash.id in thread.owners for thread in found):
         # A maintainer's decision on an issue with only an older ID applies to that issue alone.
         return [thread for thread in found if crash.id in thread.owners or not is_decided(thread)]
@@ -220,12 +233,18 @@ def _ids_in(thread: Thread, crash: Crash) -> frozenset[str]:
 def listing(crash: Crash, view: KnownIssues) -> list[Thread]:
     """Return the issues of groups that list the crash, the lowest number first."""
     names, noted = ids(crash), _noted(crash, view)
-    return [
+    found = [
         thread
         for _, thread in sorted(view.threads.items())
         if (thread.is_ours or thread.number == noted)
         and not roster.read(thread.body).keys().isdisjoint(names)
     ]
+    return _without_replaced(found)
+
+
+def _without_replaced(threads: list[Thread]) -> list[Thread]:
+    replaced = {markers.read_replaced(thread.body) for thread in threads}
+    return [thread for thread in threads if thread.number not in replaced]
 
 
 def _noted(crash: Crash, view: KnownIssues) -> int | None:
@@ -251,6 +270,8 @@ def _followed(found: CrashIssues, view: KnownIssues) -> CrashIssues:
                 "existing original issue"
             )
             return dataclasses.replace(found, refusal=why)
+        while (later := view.replacement(number)) and later.number not in passed:
+            number = later.number
         target = view.threads.get(number)
         if target is None or target.comments is None:
             return dataclasses.replace(found, unread=number)

@@ -345,6 +345,7 @@ def _thread(issue: Issue) -> Thread:
         closed_s=_seconds(issue.closed_at) if issue.closed_at else None,
         comments=None if issue.comments else (),
         original=None if issue.state_reason == DUPLICATE else 0,
+        is_locked=bool(issue.locked),
     )
 
 

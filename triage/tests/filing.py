@@ -104,6 +104,10 @@ class Desk:
         """Close an issue as a user."""
         self.hub.update(self.hub.issues[number], {"state": "closed", "state_reason": reason})
 
+    def lock(self, number: int) -> None:
+        """Lock the conversation of an issue as a user."""
+        self.hub.issues[number] = {**self.hub.issues[number], "locked": True}
+
     def repeats(self, number: int, original: int) -> None:
         """Close an issue as a duplicate, as a user does in the web interface."""
         self.close(number, "duplicate")

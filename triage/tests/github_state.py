@@ -350,6 +350,9 @@ class GitHub:
         return 200, self.issues[issue["number"]], {}
 
     def _comment(self, issue: dict[str, Any], asked: ApiRequest) -> Answer:
+        may_write = self._association(asked.login) in ("OWNER", "MEMBER", "COLLABORATOR")
+        if issue["locked"] and (asked.login in self.apps or not may_write):
+            return self.error(403, "Unable to create comment because issue is locked.")
         wrong = self._content("IssueComment", asked.body)
         if wrong:
             return wrong

@@ -187,3 +187,15 @@ def test_a_kept_input_verifies_an_issue_after_the_state_is_lost(desk, tmp_path):
     code.write_text(broken)
     farm.fuzz(*run)
     assert changes(desk) == ["reopen"]
+
+
+@pytest.mark.integration
+def test_a_dismissal_closes_a_locked_issue_and_a_return_gets_a_new_one(desk):
+    crash, empty = desk.seen(), elsewhere(desk)
+    changes(desk)
+    desk.lock(1)
+    run_dismiss(desk, crash, "--everywhere")
+    assert (changes(empty), changes(desk)) == (["close"], [])
+    desk.seen(time_s=time.time())
+    assert (changes(desk), changes(empty), changes(desk)) == (["create"], [], [])
+    assert desk.ours == [(1, "closed"), (2, "open")]

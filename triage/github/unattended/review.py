@@ -15,6 +15,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.triage.github import filer, markers, roster
 from fuzzfarm.triage.github.actions import Candidate, FilingRules
 from fuzzfarm.triage.github.decisions import DAY_S, recorded
+from fuzzfarm.triage.github.locked_issues import NO_COMMENT
 from fuzzfarm.triage.github.threads import KnownIssues, Thread, ids, is_decided
 from fuzzfarm.triage.github.unattended import notices, origin
 from fuzzfarm.triage.github.unattended.evidence import LocalEvidence, RunAccount
@@ -42,6 +43,12 @@ class IssueReview:
 
     def notice(self) -> Notice | None:
         """Return the decision, or None if the stored crashes take care of the issue."""
+        notice = self._decision()
+        if notice and notice.comment and self.thread.is_locked:
+            return dataclasses.replace(notice, comment="", why=f"{notice.why}; {NO_COMMENT}")
+        return notice
+
+    def _decision(self) -> Notice | None:
         unfixed = self._unfixed()
         dismissed = [name for name in unfixed if self._is_dismissed(name)]
         rest = [name for name in unfixed if name not in dismissed]
@@ -49,7 +56,7 @@ class IssueReview:
             return self._dismissal(dismissed) if dismissed else None
         waiting = [name for name in rest if self._passes(name) < self.rules.close_after]
         if not waiting:
-            if self._steps and self._steps[-1].what == "closed":
+            if self._was_closed():
                 return Notice(self.thread, rest[0], "someone reopened the issue")
             return notices.verified(self.thread, rest[0])
         obstacles = [found for name in waiting if (found := self._obstacle(name))]
@@ -59,6 +66,12 @@ class IssueReview:
         if any(map(self._stored, (*self.thread.owners, *roster.read(self.thread.body)))):
             return None
         return Notice(self.thread, waiting[0], "not verified: this state directory lacks the crash")
+
+    def _was_closed(self) -> bool:
+        """Return whether fuzzfarm's last step was a closing, which a locked issue cannot record."""
+        if self._steps:
+            return self._steps[-1].what == "closed"
+        return self.thread.is_locked and self.thread.reason == "reopened"
 
     def _unfixed(self) -> list[str]:
         """Return one ID for each crash that keeps the issue open."""
@@ -123,7 +136,9 @@ class IssueReview:
         later = itertools.dropwhile(
             lambda text: markers.read_dismissal(text) < until_s, self._comments
         )
-        steps = filter(None, map(markers.read_step, later))
+        # A replacement lacks the comments of the locked issue. GitHub rounds its times down.
+        is_later = markers.read_replaced(self.thread.body) and self.thread.created_s + 1 > until_s
+        steps = filter(None, map(markers.read_step, self._comments if is_later else later))
         return not any(step.what == "reopened" and step.crash in self._ids(name) for step in steps)
 
     def _dismissal(self, names: list[str]) -> Notice:
