@@ -5,6 +5,7 @@ from __future__ import annotations
 import bisect
 import collections
 import contextlib
+import dataclasses
 import itertools
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -30,6 +31,15 @@ TRIAGE_S: Final = 15 * 60
 """The time after a night in which the results of verifying and minimizing still belong to it."""
 _TICK_S: Final = 0.001
 """The precision of the times in an event log."""
+
+
+@dataclasses.dataclass(slots=True)
+class _GroupStates:
+    """The evidence of one night about the members of a group."""
+
+    is_open: dict[str, bool] = dataclasses.field(default_factory=dict)
+    fixed_by_day: set[str] = dataclasses.field(default_factory=set)
+    """The members whose fix was verified before the night began."""
 
 
 def latest(
@@ -75,10 +85,14 @@ def by_night(
     for count, current in enumerate(changes, 1):
         night = current.night
         for run in night.runs:
-            current.not_tested |= _not_tested(run, before, is_public=is_public)
+            gaps = _not_tested(run, before, is_public=is_public)
+            current.not_tested |= gaps
+            current.lacks_only_jobs &= gaps.keys() <= _job_names(run)
         if night.runs[0].name in tonight.runs:
             current.not_tested |= tonight.missing
             return changes[:count]
+        if night.is_partial:
+            continue
         jobs = set(map(full_name, night.jobs))
         for job in sorted(before - jobs):
             current.not_tested.setdefault(job, "ran in the previous night, but not in this one")
@@ -100,35 +114,47 @@ def _borders_s(nights: Sequence[Night]) -> list[float]:
 
 def _states(
     group: Group, lifetimes: Lifetimes, nights: Sequence[Night], borders_s: Sequence[float]
-) -> dict[int, dict[str, bool]]:
-    """Return whether members were open after each night with evidence. Night -1 is the past."""
-    states = collections.defaultdict[int, dict[str, bool]](dict)
+) -> dict[int, _GroupStates]:
+    """Return the evidence by night. Night -1 is the past, and `len(nights)` is the coming one."""
+    states = collections.defaultdict[int, _GroupStates](_GroupStates)
     for crash in group.members:
-        marks = lifetimes.marks(crash)
-        indexes = [bisect.bisect_left(borders_s, mark.time_s) - 1 for mark in marks]
-        after = {index: mark.is_open for index, mark in zip(indexes, marks, strict=True)}
-        for index, mark in zip(indexes, marks, strict=True):
-            # A fix that was verified by day must not cancel out the bug's return in the night.
-            is_by_day = index > indexes[0] and mark.time_s < nights[index].start_s
-            if is_by_day and not mark.is_open and after[index]:
-                after[index - 1] = False
-        for index, is_open in after.items():
-            states[index][crash.id] = is_open
+        index = -1
+        for mark in lifetimes.marks(crash):
+            index = max(index, bisect.bisect_left(borders_s, mark.time_s) - 1)
+            if not mark.is_open and 0 <= index < len(nights):
+                # A fix must not change the night in which the crash has failed.
+                if _has_failed(crash, nights[index], mark.time_s):
+                    index += 1
+                if index < len(nights) and mark.time_s < nights[index].start_s:
+                    states[index].fixed_by_day.add(crash.id)
+            states[index].is_open[crash.id] = mark.is_open
     return states
+
+
+def _has_failed(crash: Crash, night: Night, before_s: float) -> bool:
+    return any(crash.id in run.crash_jobs and (run.last_s or 0.0) < before_s for run in night.runs)
 
 
 def _add_group(
     changes: Sequence[NightChanges],
     group: Group,
-    states: dict[int, dict[str, bool]],
+    states: dict[int, _GroupStates],
     accepted: Collection[str],
 ) -> None:
     likely = [crash.id for crash in group.members if not (crash.doubt or crash.id in accepted)]
-    is_open = states.get(-1, {})
+    nothing = _GroupStates()
+    is_open = states.get(-1, nothing).is_open
     for index, night in enumerate(changes):
-        if index in states:
-            night.bugs += _group_changes(group, is_open, states[index], accepted)
-            is_open = is_open | states[index]
+        own = states.get(index, nothing)
+        # The latest night also reports what has happened since.
+        since = states.get(index + 1, nothing) if night is changes[-1] else nothing
+        if after := own.is_open | since.is_open:
+            # A fix that was verified by day must not cancel out the bug's return in the night.
+            back = {crash: False for crash in own.fixed_by_day & is_open.keys() if after[crash]}
+            night.bugs += _group_changes(group, is_open | back, after, accepted)
+            was_open = any(map((is_open | own.is_open).get, likely))
+            is_open = is_open | after
+            night.fixed_since += was_open and not any(map(is_open.get, likely))
         night.open_bugs += any(map(is_open.get, likely))
 
 
@@ -192,6 +218,12 @@ def _trends(night: Night) -> Iterator[JobTrend]:
         for job, lanes in finished_lanes(run).items():
             if trend := trends.of_lanes(lanes):
                 yield JobTrend(job, max(lane.edges for lane in lanes), trend)
+
+
+def _job_names(run: LoggedRun) -> set[str]:
+    """Return the shown names of the jobs that a run has planned or left out."""
+    owed = (item["name"] for item in run.items if item["kind"] == Owed.JOB)
+    return {full_name(without_lane(name)) for name in (*run.jobs, *owed)}
 
 
 def _not_tested(run: LoggedRun, ran_before: Collection[str], *, is_public: bool) -> dict[str, str]:

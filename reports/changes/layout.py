@@ -25,7 +25,7 @@ _NOUNS: Final = {
     ChangeKind.PRIVATE: ("new private crash", "new private crashes"),
     ChangeKind.RETURNED: ("bug returned", "bugs returned"),
     ChangeKind.COLLAPSED: ("job collapsed", "jobs collapsed"),
-    ChangeKind.NOT_TESTED: ("not tested", "not tested"),
+    ChangeKind.NOT_TESTED: ("job not tested", "jobs not tested"),
     ChangeKind.JOINED: ("known bug with a new crash", "known bugs with new crashes"),
     ChangeKind.POSSIBLE: ("new possible bug", "new possible bugs"),
     ChangeKind.FLAKY: ("new flaky failure", "new flaky failures"),
@@ -52,7 +52,7 @@ def headline(changes: NightChanges) -> str:
         ChangeKind.COLLAPSED: len(changes.collapsed),
         ChangeKind.NOT_TESTED: len(changes.not_tested),
     }
-    news = [f"{count:,} {_NOUNS[kind][count > 1]}" for kind, count in counts.items() if count]
+    news = [_count_of(changes, kind, count) for kind, count in counts.items() if count]
     totals = [counted(changes.open_bugs, "open bug")]
     if changes.private_crashes:
         totals.append(counted(changes.private_crashes, "private crash", "es"))
@@ -63,6 +63,13 @@ def headline(changes: NightChanges) -> str:
     if failed and not news:
         news = [f"No change to show, but {counted(failed, 'run')} failed"]
     return f"{', '.join(news) or 'Nothing changed'}; {', '.join(totals)}."
+
+
+def _count_of(changes: NightChanges, kind: ChangeKind, count: int) -> str:
+    """Return a number of changes with the noun for what it counts."""
+    if kind == ChangeKind.NOT_TESTED and not changes.lacks_only_jobs:
+        return f"{counted(count, 'item')} not tested"
+    return f"{count:,} {_NOUNS[kind][count > 1]}"
 
 
 def lines(changes: NightChanges, home_option: str = "") -> Iterator[ChangeLine]:

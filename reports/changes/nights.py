@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
@@ -12,6 +13,8 @@ from fuzzfarm.reports.fold import LoggedRun
 
 PAUSE_S: Final = 8 * 3600
 """The time without any run after which another night begins."""
+DUE_S: Final = 20 * 3600
+"""The time after the start of a night from which all its jobs are expected again."""
 _LANE: Final = re.compile(r"#\d+$")
 
 
@@ -20,6 +23,8 @@ class Night:
     """The runs of one night, oldest first."""
 
     runs: list[LoggedRun]
+    is_partial: bool = False
+    """Whether these are extra runs of some jobs between two nights, such as manual ones."""
 
     @property
     def start_s(self) -> float:
@@ -68,21 +73,58 @@ def divided(runs: Iterable[LoggedRun], together: Collection[str] = ()) -> list[N
     dated.sort(key=lambda run: (run.first_s, run.name))
     known = Night([run for run in dated if run.name in together])
     if not known.runs:
-        return _inferred(dated)
+        return _marked(_inferred(dated))
     others = [run for run in dated if run.name not in together]
     earlier = sum((run.first_s or 0.0) <= known.end_s for run in others)
-    return [*_inferred(others[:earlier]), known, *_inferred(others[earlier:])]
+    return _marked([*_inferred(others[:earlier]), known, *_inferred(others[earlier:])])
 
 
 def _inferred(runs: Sequence[LoggedRun]) -> list[Night]:
     nights: list[Night] = []
     for run in runs:
-        is_soon = nights and (run.first_s or 0.0) - nights[-1].end_s < PAUSE_S
-        if is_soon and not any(_repeats(run, earlier) for earlier in nights[-1].runs):
-            nights[-1].runs.append(run)
-        else:
+        if not nights or (run.first_s or 0.0) - nights[-1].end_s >= PAUSE_S:
             nights.append(Night([run]))
+            continue
+        current = nights[-1]
+        repeated = [at for at, earlier in enumerate(current.runs) if _repeats(run, earlier)]
+        is_incomplete = repeated and len(nights) > 1 and current.jobs < nights[-2].jobs
+        current.runs.append(run)
+        if repeated:
+            # A manual run shortly before a night must not take that night's first runs with it.
+            start = _after_longest_pause(current.runs, repeated[-1]) if is_incomplete else -1
+            nights[-1:] = Night(current.runs[:start]), Night(current.runs[start:])
     return nights
+
+
+def _after_longest_pause(runs: Sequence[LoggedRun], since: int) -> int:
+    """Return the index of the run that follows the longest pause after the run at `since`."""
+    later = range(since + 1, len(runs))
+    return max(later, key=lambda at: (runs[at].first_s or 0.0) - (runs[at - 1].last_s or 0.0))
+
+
+def _marked(nights: list[Night]) -> list[Night]:
+    """Set `is_partial` where jobs were left out that were not due, or that ran soon afterwards."""
+    full = None
+    for night, following in itertools.zip_longest(nights, nights[1:]):
+        if full and _selects_less(night, full):
+            is_made_up = (
+                following is not None
+                and following.start_s - night.end_s < PAUSE_S
+                and following.jobs >= full.jobs
+            )
+            night.is_partial = is_made_up or night.start_s - full.start_s < DUE_S
+        if not night.is_partial:
+            full = night
+    return nights
+
+
+def _selects_less(night: Night, full: Night) -> bool:
+    """Return whether a night has fewer jobs because it repeats few of the commands."""
+    selections = [set(run.started.selections) for run in night.runs if run.started]
+    repeated = [
+        run for run in full.runs if run.started and set(run.started.selections) in selections
+    ]
+    return len(night.jobs) < len(full.jobs) and 2 * len(Night(repeated).jobs) <= len(full.jobs)
 
 
 def _repeats(run: LoggedRun, earlier: LoggedRun) -> bool:

@@ -63,11 +63,20 @@ class NightChanges:
     bugs: list[BugChange] = dataclasses.field(default_factory=list)
     open_bugs: int = 0
     """The number of open groups after the night, without accepted and merely possible bugs."""
+    fixed_since: int = 0
+    """The groups that failed in the latest night, but that `open_bugs` lacks after a later fix."""
     private_crashes: int = 0
     """The number of crashes in this night whose details a public repository has withheld."""
     trends: list[JobTrend] = dataclasses.field(default_factory=list)
     not_tested: dict[str, str] = dataclasses.field(default_factory=dict)
     """The reason for each job or other item that was not tested, by its shown name."""
+    lacks_only_jobs: bool = True
+    """Whether all of `not_tested` are jobs."""
+
+    @property
+    def open_in_night(self) -> int:
+        """The open bugs for the history of nights, which a later fix does not rewrite."""
+        return self.open_bugs + self.fixed_since
 
     @property
     def collapsed(self) -> list[JobTrend]:

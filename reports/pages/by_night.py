@@ -18,6 +18,8 @@ from fuzzfarm.reports.pages import charts
 from fuzzfarm.triage.text import moment
 
 MOST_NIGHTS: Final = 90
+CARRIED_NIGHTS: Final = 7
+"""The number of nights for which the total keeps the branches of a job that no longer runs."""
 COUNTED: Final = (ChangeKind.NEW, ChangeKind.RETURNED, ChangeKind.FIXED)
 """The kinds of changes that the history counts."""
 
@@ -40,13 +42,26 @@ class Series:
         """Return the branches of a job in each night."""
         return [night[job].edges if job in night else None for night in self.nights]
 
+    def total_edges(self) -> list[int | None]:
+        """Return the branches of all jobs in each night. A missing job keeps its last value."""
+        last_night = {job: at for at, night in enumerate(self.nights) for job in night}
+        known: dict[str, int] = {}
+        totals = []
+        for at, night in enumerate(self.nights):
+            # A job that ends as another begins was probably renamed, and must not count twice.
+            oldest = at if night.keys() - known.keys() else at - CARRIED_NIGHTS
+            known = {job: edges for job, edges in known.items() if last_night[job] >= oldest}
+            known |= {job: point.edges for job, point in night.items()}
+            totals.append(sum(known.values()) or None)
+        return totals
+
     def speeds(self, job: str) -> list[float | None]:
         """Return the speed of a job in each night."""
         return [night[job].speed if job in night else None for night in self.nights]
 
 
 def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: float) -> Series:
-    """Return the latest nights, from the jobs' histories and from the logs of other runs."""
+    """Return the latest full nights, from the jobs' histories and from the logs of other runs."""
     runs = {run.name: run for night in logged for run in night.runs}
     points = collections.defaultdict[str, dict[str, NightPoint]](dict)
     for run in runs.values():
@@ -56,14 +71,19 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
                 points[run.name][job] = NightPoint(edges, (trend and trend["speed"]) or None)
     unlogged: dict[str, LoggedRun] = {}
     for job, history in histories.items():
+        corpus_edges = 0
         for entry in history.runs:
+            # A run that ends in the middle of its corpus has not lost the remaining branches.
+            if entry.loaded_edges is not None:
+                corpus_edges = entry.edges
             speed = entry.executions / entry.cpu_s if entry.cpu_s else None
-            points[entry.run][job] = NightPoint(entry.edges, speed)
+            points[entry.run][job] = NightPoint(max(entry.edges, corpus_edges), speed)
             if entry.run not in runs and entry.time_s <= until_s:
                 outline = LoggedRun(entry.run, first_s=entry.time_s, last_s=entry.time_s)
                 unlogged.setdefault(entry.run, outline).jobs[job] = LoggedJob(job)
     tonight = {run.name for night in logged[-1:] for run in night.runs}
-    nights = divided((runs | unlogged).values(), tonight)[-MOST_NIGHTS:]
+    nights = divided((runs | unlogged).values(), tonight)
+    nights = [night for night in nights if not night.is_partial][-MOST_NIGHTS:]
     merged = [
         {job: point for run in night.runs for job, point in points[run.name].items()}
         for night in nights
@@ -76,9 +96,11 @@ def overview(nights: Sequence[NightChanges], jobs: Series) -> Iterator[tuple[str
     labels = _labels([changes.night for changes in nights])
     if len(nights) > 1:
         caption = "Open bugs, by night"
-        yield caption, charts.lines(labels, [[changes.open_bugs for changes in nights]], caption)
-    totals = [sum(point.edges for point in night.values()) or None for night in jobs.nights]
-    yield from _chart("Branches of all jobs together, by night", jobs.labels, [totals])
+        yield (
+            caption,
+            charts.lines(labels, [[changes.open_in_night for changes in nights]], caption),
+        )
+    yield from _chart("Branches of all jobs together, by night", jobs.labels, [jobs.total_edges()])
     # All branches of a job's first run are new, and would dwarf the later discoveries.
     new = [
         sum(job.trend["new_edges"] for job in changes.trends if job.trend["earlier_runs"])

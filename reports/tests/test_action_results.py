@@ -177,7 +177,7 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
     assert f"| {name} | FAILED" in merge.summary
     assert ("the input `jobs`" in merge.summary) == has_advice
     news = merge.summary.splitlines()[2]
-    assert news.startswith("**1 new bug, 1 not tested;" if jobs else "**1 new bug;")
+    assert news.startswith("**1 new bug, 1 job not tested;" if jobs else "**1 new bug;")
     assert "an ordinary bug" in (merge.farm / "reports/crashes.sarif").read_text()
     junit = (merge.farm / "reports/junit.xml").read_text()
     assert (junit.count("<failure"), junit.count("<error")) == (1, 1 if jobs else 0)

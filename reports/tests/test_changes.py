@@ -210,3 +210,54 @@ def test_the_history_and_the_logs_complete_each_other(home):
     histories = {JOB: History(runs=[expired, expired._replace(run=logged, edges=30)])}
     series = by_night.series(divided(PageFacts(home).runs()), histories, at(99))
     assert (series.labels, series.edges(JOB)) == (["09-21", "09-22", "09-23"], [10, 20, 30])
+
+
+def branches(home, histories=None):
+    return by_night.series(divided(PageFacts(home).runs()), histories or {}, at(999)).total_edges()
+
+
+def full_night(home, hour):
+    for order, job in enumerate([OTHER, JOB, "kv:model@redis"]):
+        run(home, hour + order / 10, finished(), job=job)
+
+
+@pytest.mark.parametrize("hour", [0.5, 12, 19, 23])
+def test_a_manual_run_of_one_job_is_no_night(home, hour):
+    full_night(home, 0)
+    run(home, hour, finished(5))
+    assert ("not tested" in news(home)) == (hour > 20)
+    full_night(home, 24)
+    nights = comparing.by_night(PageFacts(home).runs(), [], (), Tonight())
+    assert [changes.night.is_partial for changes in nights] == [False, True, False]
+    assert not any(changes.not_tested for changes in nights)
+    assert branches(home) == [96, 96]
+
+
+def test_jobs_that_miss_a_night_are_counted_and_keep_their_branches(home):
+    full_night(home, 0)
+    run(home, 12, finished())
+    run(home, 24, finished(33))
+    assert news(home).startswith("2 jobs not tested;")
+    assert branches(home) == [96, 97]
+
+
+def test_only_a_run_that_has_loaded_its_corpus_can_lose_branches(home):
+    entries = [
+        RunEntry(f"run-{day}", at(24 * day), 9, 9, 900, edges, 0, 0, 0, loaded)
+        for day, (edges, loaded) in enumerate([(90, 80), (5, None), (7, 7)])
+    ]
+    assert branches(home, {JOB: History(runs=entries)}) == [90, 90, 7]
+
+
+@pytest.mark.parametrize("fixed_hour", [0.1, 12])
+def test_later_fixes_do_not_rewrite_the_open_bugs_of_a_night(home, fixed_hour):
+    stays, returns = homes.crash(home, 0), homes.crash(home, 1)
+    first = run(home, 0, found(stays), found(returns))
+    for crash in (stays, returns):
+        homes.replayed(home, crash, at(fixed_hour), "2.0", fails=False)
+    changes = comparing.latest(home, Tonight())
+    assert (changes.open_in_night, changes.open_bugs) == (2, 0)
+    homes.replayed(home, returns, at(24) + 1, "3.0", fails=True)
+    run(home, 24, found(returns), regressed_crashes=(returns.id,))
+    assert news(home, first).startswith("2 new bugs; 2 open bugs.")
+    assert news(home).startswith("1 bug returned, 1 bug fixed; 1 open bug.")
