@@ -20,7 +20,9 @@ from fuzzfarm.harness.engines.atheris.corpus_intake import CorpusIntake
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.instrumentation.coverage import branches_of
 from fuzzfarm.harness.workers.protocol.corpus_index import REACHED
+from fuzzfarm.harness.workers.protocol.messages import INITIAL, Coverage
 from fuzzfarm.targets.toolkit import resource
 
 COLLECT: Final = 50
@@ -75,11 +77,15 @@ class Measuring(AtherisWorker):
         gc.disable()
         # Sampled resource measurements would credit their coverage to arbitrary inputs.
         resource.every = resource.NEVER
-        of_needed = of_all = 0
+        of_needed = of_all = branches = 0
         for item in everything.portion():
-            intake.judge(item, *self._search.measure(item.data))
+            outcome, counters = self._search.measure(item.data)
+            intake.judge(item, outcome, counters)
+            if outcome is None:  # a search counts only the branches of passing inputs, too
+                branches |= branches_of(counters)
             of_all = (intake.reached | intake.reached_failing).bit_count()
             of_needed = of_needed if everything.at_others else of_all
+        self._channel.send(Coverage(branches.bit_count(), of_all, INITIAL))
         text = json.dumps([of_needed, of_all])
         (pathlib.Path(self._spec.folder) / REACHED).write_text(text, encoding="ascii")
         os._exit(0)

@@ -14,7 +14,7 @@ from fuzzfarm.harness.engines.libfuzzer.merging import Merge
 from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, CorpusIndex
-from fuzzfarm.harness.workers.protocol.messages import Measured
+from fuzzfarm.harness.workers.protocol.messages import INITIAL, Coverage, Measured
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -39,8 +39,11 @@ def new_features(
     `seen` holds the features of earlier files, and receives the new ones.
     """
     lines = Merge(binary, folder, on_poll).run(files)
-    counts: list[int | None] = [None] * len(files)
-    seen = set() if seen is None else seen
+    return _added_features(lines, len(files), set() if seen is None else seen)
+
+
+def _added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> list[int | None]:
+    counts: list[int | None] = [None] * files
     for _, index, *features in (words for words in lines if words[:1] == [b"FT"]):
         before = len(seen)
         seen.update(features)
@@ -76,7 +79,10 @@ def _measure(spec: Spec, channel: Channel, binary: Binary) -> int:
     files = sorted(stored, key=lambda path: known.get(path.name) != NEEDED)
     folder = pathlib.Path(spec.folder)
     channel.send_ready()
-    counts = new_features(binary, files, folder, driver.Heartbeat(channel))
+    lines = Merge(binary, folder, driver.Heartbeat(channel)).run(files)
+    counts = _added_features(lines, len(files), set())
+    edges = {edge for words in lines if words[:1] == [b"COV"] for edge in words[2:]}
+    channel.send(Coverage(len(edges), sum(filter(None, counts)), INITIAL))
     if 0 in counts and not any(counts):
         raise FarmError("the binary records no coverage: compile it with -fsanitize=fuzzer")
     added = {path.name: count for path, count in zip(files, counts, strict=True)}
