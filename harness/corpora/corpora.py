@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 
+from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
@@ -58,6 +59,12 @@ def reader_of(job: Job) -> str:
     if job.extensions:
         name += "~native"
     return f"{name}~traced" if is_traced(job) else name
+
+
+def history_path(job: Job, corpus: Corpus) -> pathlib.Path:
+    """Return the file of a job's history."""
+    pin = f"=={job.selected.version}" if job.selected.version else ""
+    return history_files.path_of(corpus.claims.path(reader_of(job) + pin))
 
 
 def is_traced(job: Job) -> bool:

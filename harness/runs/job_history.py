@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import pathlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.corpora import code_changes, history_files
 from fuzzfarm.harness.corpora.baseline import Baseline
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
-from fuzzfarm.harness.corpora.corpora import reader_of
+from fuzzfarm.harness.corpora.corpora import history_path
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.history import MOST_RUNS, History, RunEntry
 from fuzzfarm.harness.corpora.priorities import is_saturated
+from fuzzfarm.harness.corpora.removal_guard import REGAINED, may_remove, recent_edges
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE
@@ -31,22 +31,12 @@ FEW_EDGES: Final = 5
 """The smallest loss of branches that is worth a report."""
 SHORTEST_S: Final = 0.5
 """The CPU time below which the speed of a run is mostly noise."""
-PROTECTED_RUNS: Final = 7
-"""The number of runs with lost coverage after which the corpus is pruned nevertheless."""
-REGAINED: Final = 0.9
-"""The share of its earlier branches with which a job continues its search."""
 REPLAY_SHARE: Final = 0.05
 """The share of a run's executions for replays, which take longer than its other executions."""
 CAPACITY_RUNS: Final = 30
 LOAD_SHARE: Final = 0.5
 SATURATED_RUNS: Final = 2
 """The number of quiet runs from which reports call a job saturated."""
-
-
-def history_path(job: Job, corpus: Corpus) -> pathlib.Path:
-    """Return the file of a job's history."""
-    pin = f"=={job.selected.version}" if job.selected.version else ""
-    return history_files.path_of(corpus.claims.path(reader_of(job) + pin))
 
 
 class JobHistory:
@@ -56,8 +46,6 @@ class JobHistory:
         self._job = job
         self._path = history_path(job, corpus)
         self.earlier = history_files.read(self._path)
-        recent = self.earlier.runs[-PROTECTED_RUNS:]
-        self._recent_edges = max((entry.edges for entry in recent), default=self.earlier.edges)
         self._redundant: set[str] = set()
 
     @functools.cached_property
@@ -90,7 +78,7 @@ class JobHistory:
         On a broken commit, nearly every input looks redundant. Such verdicts therefore wait until
         the job has regained its coverage.
         """
-        if edges >= REGAINED * self._recent_edges:
+        if may_remove(self.earlier, edges):
             held, self._redundant = self._redundant, set()
             return {**dict.fromkeys(held, IDLE), **verdicts}
         self._redundant.difference_update(verdicts)
@@ -101,7 +89,7 @@ class JobHistory:
         """Store the search and the totals of a run, and return the whole history and the trend."""
         earlier, is_changed = self.earlier, self.change is not ChangeNearness.NONE
         # The recovery from a collapse is no growth.
-        known = max(earlier.edges, self._recent_edges)
+        known = max(earlier.edges, recent_edges(earlier))
         entry = entry._replace(new_edges=max(entry.edges - known, 0))
         whole = dataclasses.replace(
             search.after(earlier),

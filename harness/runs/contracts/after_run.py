@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.corpora import code_changes, history_files
-from fuzzfarm.harness.corpora.corpora import Corpora
+from fuzzfarm.harness.corpora.corpora import Corpora, history_path
 from fuzzfarm.harness.corpora.history import Learned
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import ContractChecked, Envelope, Event, RunFinished
@@ -20,7 +20,6 @@ from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.contracts import rehearsal, saving, surveys
-from fuzzfarm.harness.runs.job_history import history_path
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
