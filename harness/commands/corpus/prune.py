@@ -16,7 +16,7 @@ from fuzzfarm.harness.support.home import Home, default_root, find_home
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.corpora.archive.pack import Key
-    from fuzzfarm.harness.corpora.archive.prune import Pruned
+    from fuzzfarm.harness.corpora.archive.prune import CoverageLoss, Pruned
     from fuzzfarm.harness.jobs.plan import Job
     from fuzzfarm.targets.discovery.registry import Registry
 
@@ -25,11 +25,16 @@ if TYPE_CHECKING:
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
+@click.option(
+    "--force", is_flag=True, help="Prune even if coverage has fallen, as after deleting code."
+)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
 @consent
 @no_sandbox
-def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
+def command(
+    selections: tuple[str, ...], force: bool, home: pathlib.Path | None, as_json: bool
+) -> None:
     """Remove corpus inputs that add no coverage.
 
     \b
@@ -41,15 +46,18 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
     selected subjects run all inputs again. The default is every subject that has used the corpus.
 
     An input is kept if any other subject needs it or has not measured it yet. A corpus with at most
-    64 inputs is not pruned.
+    64 inputs is not pruned. Neither is one whose subject has lost over a tenth of the branches of
+    its last seven runs, because nearly every input looks redundant on a broken commit.
     """
     from fuzzfarm.harness.corpora.archive.prune import prune
 
     store = find_home(home or default_root())
     done: list[Pruned] = []
     for key, jobs in _jobs(store, selections).items():
-        done.append(prune(store, key, jobs))
-        if not as_json:
+        done.append(prune(store, key, jobs, force=force))
+        for loss in done[-1].lost_coverage:
+            click.echo(_loss_line(loss), err=True)
+        if not (as_json or done[-1].lost_coverage):
             click.echo("\n".join(_lines(done[-1], jobs)))
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(pruned) for pruned in done], indent=2))
@@ -100,6 +108,15 @@ def _all_subjects(store: Home, registry: Registry, target: str) -> list[str]:
         return [item.name for item in selections_in(store, registry) if item.found is found]
     is_selectable = not all(subject.argument for subject in found.target.subjects.values())
     return [f"{target}:*@*"] if is_selectable else []
+
+
+def _loss_line(loss: CoverageLoss) -> str:
+    from fuzzfarm.targets.discovery.own_code import short_form
+
+    return (
+        f"{short_form(loss.job)}: not pruned, because branches fell from {loss.edges_before:,} to "
+        f"{loss.edges:,}: fix the code, or add --force if you removed code on purpose"
+    )
 
 
 def _lines(pruned: Pruned, jobs: list[Job]) -> list[str]:

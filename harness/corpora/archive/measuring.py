@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import json
@@ -10,11 +11,18 @@ import select
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from fuzzfarm.harness.corpora.seeds import stage_seeds
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.support.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
-from fuzzfarm.harness.workers.protocol.messages import InternalError, Measured, Ready, Refused
+from fuzzfarm.harness.workers.protocol.messages import (
+    Coverage,
+    InternalError,
+    Measured,
+    Ready,
+    Refused,
+)
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
@@ -34,6 +42,8 @@ class CorpusReach:
     verdicts: dict[str, str]
     needed_features: int
     all_features: int
+    edges: int
+    """The branches of all inputs, counted as in a run."""
 
 
 def measure(
@@ -50,10 +60,12 @@ def measure(
     while len(deadly) <= MOST_DEATHS:
         with temporary_folder("fuzzfarm-measure-") as scratch:
             spec = _spec(job, store, scratch, needed, (*passed_over, *deadly))
-            verdicts, code, data = _run_worker(job, spec)
+            verdicts, edges, code, data = _run_worker(job, spec)
             if code == 0:
-                reached = json.loads((scratch / "job" / REACHED).read_text(encoding="ascii"))
-                return CorpusReach(verdicts | deadly, *reached)
+                of_needed, of_all = json.loads(
+                    (scratch / "job" / REACHED).read_text(encoding="ascii")
+                )
+                return CorpusReach(verdicts | deadly, of_needed, of_all, edges)
         if data is None:
             break
         deadly[hashlib.sha256(data).hexdigest()] = SPENT
@@ -61,6 +73,21 @@ def measure(
         f"{job.name}: the measuring process keeps crashing, so no inputs were removed for this "
         "subject"
     )
+
+
+def edges_with_seeds(job: Job, inputs: Iterable[pathlib.Path]) -> int:
+    """Return the branches that the job's seeds and these files reach together."""
+    limit = job.selected.check.max_size_bytes
+    sources = filter(pathlib.Path.is_dir, (job.seeds, *job.examples, *job.more_seeds))
+    with temporary_folder("fuzzfarm-measure-") as scratch:
+        seeds, store = scratch / "seeds", scratch / "store"
+        stage_seeds(sources, seeds, limit, limit)
+        store.mkdir()
+        for path in (*seeds.iterdir(), *inputs):
+            with contextlib.suppress(FileNotFoundError):  # a run has just removed it
+                data = path.read_bytes()
+                (store / hashlib.sha256(data).hexdigest()).write_bytes(data)
+        return measure(job, store, (), ()).edges
 
 
 def _spec(
@@ -84,10 +111,10 @@ def _spec(
     )
 
 
-def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None]:
-    """Run a worker, and return its verdicts by input, its exit code and its last input."""
+def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, int, bytes | None]:
+    """Run a worker, and return its verdicts by input, branches, exit code and last input."""
     verdicts: dict[str, str] = {}
-    limit_s, ended = START_LIMIT_S, None
+    limit_s, ended, edges = START_LIMIT_S, None, 0
     if job.engine.measure is None:
         raise FarmError(f"{job.name}: engine {job.engine.name} cannot measure a corpus")
     worker = Worker(job.engine.measure(job.setting), spec)
@@ -101,6 +128,8 @@ def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None
                         limit_s = job.selected.check.timeout_s * 2 + 5
                     case Measured(verdicts=measured):
                         verdicts |= measured
+                    case Coverage():
+                        edges = max(edges, message.edges)
                     case Refused(message=text, exit_code=_):
                         raise FarmError(f"{job.name}: {text}")
                     case InternalError(text=text):
@@ -108,4 +137,4 @@ def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None
             worker.nudge_if_silent(limit_s)
     finally:
         worker.close()
-    return verdicts, ended, worker.last_input()
+    return verdicts, edges, ended, worker.last_input()

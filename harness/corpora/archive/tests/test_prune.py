@@ -100,6 +100,25 @@ def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
     assert left(many) >= {b"kills", *(b"%02d" % at for at in range(BRANCHES))}
 
 
+@pytest.mark.integration
+@pytest.mark.core
+def test_a_broken_commit_does_not_cost_a_pulled_corpus(many: Farm, tmp_path: pathlib.Path) -> None:
+    """Only `--force` removes inputs while the branches of the job's history are missing."""
+    assert many.fuzz("run", "many", "--executions", "200", "--jobs", "1").code in (0, 1)
+    stock(open_home(many.home), KEY, [b"00%d" % number for number in range(100)], own=NEEDED)
+    many.fuzz("corpus", "push", str(tmp_path / "remote"))
+    assert not pruned(many)["lost_coverage"]
+    broken = SUBJECT.replace("(data):", "(data):\n        return None")
+    night = Farm(tmp_path / "night", write_project(tmp_path / "broken", {"many": Example(broken)}))
+    night.fuzz("corpus", "pull", str(tmp_path / "remote"))
+    home = open_home(night.home)
+    before = left(night), local_corpus.read_indexes(home, KEY)
+    assert "not pruned, because branches fell" in night.fuzz("corpus", "prune").stderr
+    assert (left(night), local_corpus.read_indexes(home, KEY)) == before
+    assert night.fuzz("corpus", "prune", "--force").code == 0
+    assert len(left(night)) < BRANCHES
+
+
 def test_merge_brings_all_homes_together(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
