@@ -8,9 +8,12 @@ import pathlib
 import shlex
 from collections.abc import Iterator, Mapping
 
+from fuzzfarm.harness.failures.meaning import digest
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 
@@ -31,6 +34,27 @@ def code_of(job: Job) -> str:
     return ""
 
 
+def code_with_packages(job: Job) -> str:
+    """Return a digest of the code under test and of the versions of the installed packages."""
+    packages = job.packages
+    return digest(code_of(job) + (packages.own + packages.shared if packages else ""))
+
+
+def conditions_of(job: Job) -> str:
+    """Return a digest of the settings and the rules by which the job's inputs are judged."""
+    check = job.selected.check
+    subject = job.selected.subject
+    settings = CommonSettings.of_subject(subject)
+    rules = (
+        sorted(settings.declarations),
+        settings.only_allow,
+        settings.allow,
+        check.detect,
+        sorted(job.contract.lacks),
+    )
+    return digest(repr((installed("fuzzfarm"), rules, check.memory_mib)))
+
+
 def files_of(job: Job) -> dict[str, str]:
     """Return the digests of the job's own files and of its packages, by their relative paths.
 
@@ -45,10 +69,10 @@ def files_of(job: Job) -> dict[str, str]:
 def change_in(files: Mapping[str, str]) -> ChangeNearness:
     """Compare an earlier result of `files_of`, which may come from anywhere, with the project."""
     root, change = project_root().resolve(), ChangeNearness.NONE
-    for name, digest in files.items():
+    for name, before in files.items():
         with contextlib.suppress(OSError, ValueError):
             path = (root / name).resolve(strict=True)
-            if path.is_relative_to(root) and _digest(path) != digest:
+            if path.is_relative_to(root) and _digest(path) != before:
                 change = max(
                     change, ChangeNearness.OWN_FILE if path.is_file() else ChangeNearness.PACKAGE
                 )

@@ -78,7 +78,7 @@ class History:
     runs: list[RunEntry] = dataclasses.field(default_factory=list)
     """The latest runs, oldest first."""
     last_find: Discovery | None = None
-    """The effort at the latest new crash or new branch, whichever input has reached it."""
+    """The effort at the latest new crash, branch or state, whichever input has reached it."""
     baseline: Baseline = dataclasses.field(default_factory=Baseline)
     job: str = ""
     code: str = ""
@@ -86,6 +86,8 @@ class History:
     files: dict[str, str] = dataclasses.field(default_factory=dict)
     """The digests of the job's files and packages then, by their paths in the project."""
     learned: Learned = dataclasses.field(default_factory=Learned)
+    states: int = 0
+    """The most states and orders of steps in one run. It is 0 without a state machine."""
 
     @property
     def quiet_s(self) -> float:
@@ -137,6 +139,7 @@ class History:
             active_s=earlier.active_s + self.active_s,
             edges=max(earlier.edges, self.edges),
             discoveries=[*earlier.discoveries, *later][-MOST_DISCOVERIES:],
+            states=max(earlier.states, self.states),
             loaded=earlier.loaded + self.loaded,
             last_find=shifted(self.last_find) if self.last_find else earlier.last_find,
         )
@@ -145,7 +148,8 @@ class History:
 def merged(first: History, second: History) -> History:
     """Return one history of two that different machines have continued, with the runs of both.
 
-    The search is that of the one with the latest run, plus the effort of the runs that it lacks.
+    The search is that of the one with the latest run, plus the effort and the finds of the runs
+    that it lacks.
     """
     older, newer = sorted((first, second), key=lambda one: (one.time_s, one.executions))
     known = {entry.run for entry in newer.runs}
@@ -153,10 +157,35 @@ def merged(first: History, second: History) -> History:
     since_s = newer.runs[0].time_s if len(newer.runs) >= MOST_RUNS else 0.0
     missing = [entry for entry in older.runs if entry.run not in known and entry.time_s >= since_s]
     runs = sorted((*newer.runs, *missing), key=lambda entry: entry.time_s)
-    return dataclasses.replace(
+    both = dataclasses.replace(
         newer,
         executions=newer.executions + sum(entry.executions for entry in missing),
         active_s=newer.active_s + sum(entry.active_s for entry in missing),
         runs=runs[-MOST_RUNS:],
         learned=older.learned.merged(newer.learned),
     )
+    if missing:
+        _add_finds(both, older, missing)
+    return both
+
+
+def _add_finds(both: History, other: History, missing: list[RunEntry]) -> None:
+    """Add the finds of another machine's runs to a history that has their effort.
+
+    They count as the latest finds, because the other runs were quiet without knowing their inputs.
+    """
+
+    def shifted(point: Discovery) -> Discovery:
+        executions = point.executions + both.executions - other.executions
+        active_s = round(point.active_s + both.active_s - other.active_s, 3)
+        return Discovery(max(executions, 0), max(active_s, 0.0), point.edges)
+
+    if other.code == both.code:  # other code has other branches
+        further = [shifted(point) for point in other.discoveries if point.edges > both.edges]
+        both.discoveries = sorted((*both.discoveries, *further))[-MOST_DISCOVERIES:]
+        both.edges = max(both.edges, other.edges)
+    both.states = max(both.states, other.states)
+    if other.last_find and other.quiet_executions < sum(entry.executions for entry in missing):
+        both.last_find = max(filter(None, (both.last_find, shifted(other.last_find))))
+    elif any(entry.new_edges or entry.new_crashes for entry in missing):
+        both.note_find()

@@ -82,6 +82,7 @@ def from_record(record: dict[str, Any]) -> History:
         *total,
         discoveries=[_point(values) for values in discoveries],
         loaded=int(_number(record.get("loaded", 0))),
+        states=int(_number(record.get("states", 0))),
         runs=[_entry(values) for values in record.get("runs", [])[-MOST_RUNS:]],
         last_find=None if last_find is None else _point(last_find),
         baseline=baseline_from(record.get("baseline")),

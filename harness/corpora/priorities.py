@@ -14,8 +14,10 @@ QUIET_SHARE: Final = 0.5
 MANY_RUNS: Final = 5
 LATE_QUIET_SHARE: Final = 0.1
 """The share that suffices after `MANY_RUNS` quiet runs, so that one late find wears off."""
-QUIET_EXECUTIONS: Final = 500
+QUIET_EXECUTIONS: Final = 5000
 """The fewest executions without a find from which anything can be concluded."""
+QUIET_MACHINE_CASES: Final = 100_000
+"""The higher number for a state machine, whose bugs often need no new branch or state."""
 SATURATED_SHARE: Final = 0.1
 """The share of the time that all saturated jobs get together, while another job yields."""
 SATURATED_FACTOR: Final = 0.25
@@ -48,7 +50,8 @@ class Standing(NamedTuple):
 
 def is_saturated(history: History, least_quiet_s: float = 0.0) -> bool:
     """Return whether a job has found nothing for so long that others should get its time."""
-    if not history.edges or history.quiet_executions < QUIET_EXECUTIONS:
+    evidence = QUIET_MACHINE_CASES if history.states else QUIET_EXECUTIONS
+    if not history.edges or history.quiet_executions < evidence:
         return False
     share = LATE_QUIET_SHARE if history.quiet_runs >= MANY_RUNS else QUIET_SHARE
     return history.quiet_s >= max(least_quiet_s, share * history.active_s)

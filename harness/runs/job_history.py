@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import os
+import pathlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -16,7 +18,8 @@ from fuzzfarm.harness.corpora.history import MOST_RUNS, History, RunEntry
 from fuzzfarm.harness.corpora.priorities import is_saturated
 from fuzzfarm.harness.corpora.removal_guard import REGAINED, may_remove, recent_edges
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
+from fuzzfarm.harness.workers.corpus.corpus_backlog import REPLAY_SHARE
+from fuzzfarm.harness.workers.protocol import feature_files
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE
 
 if TYPE_CHECKING:
@@ -31,10 +34,6 @@ FEW_EDGES: Final = 5
 """The smallest loss of branches that is worth a report."""
 SHORTEST_S: Final = 0.5
 """The CPU time below which the speed of a run is mostly noise."""
-REPLAY_SHARE: Final = 0.05
-"""The share of a run's executions for replays, which take longer than its other executions."""
-CAPACITY_RUNS: Final = 30
-LOAD_SHARE: Final = 0.5
 SATURATED_RUNS: Final = 2
 """The number of quiet runs from which reports call a job saturated."""
 
@@ -55,18 +54,22 @@ class JobHistory:
             return ChangeNearness.NONE
         return max(ChangeNearness.PACKAGE, code_changes.change_in(self.earlier.files))
 
-    def capacity(self, equal_s: float) -> int:
-        """Return `Spec.capacity`, by the longest of the recent runs and one of `equal_s`."""
-        runs = self.earlier.runs[-CAPACITY_RUNS:]
-        if len(runs) < 2 or not self.earlier.edges:
-            return 0
-        executions = max(max(entry.executions, entry.speed * equal_s) for entry in runs)
-        return max(round(REPLAY_SHARE * executions), FEW)
+    @property
+    def features(self) -> pathlib.Path:
+        """The file with the features of the job's stored inputs."""
+        return feature_files.path_of(self._path)
+
+    @functools.cached_property
+    def code(self) -> str:
+        """The value of `Spec.code`."""
+        if not code_changes.code_of(self._job).strip():  # unknown code may always have changed
+            return os.urandom(8).hex()
+        return code_changes.code_with_packages(self._job) + code_changes.conditions_of(self._job)
 
     def load_s(self, equal_s: float, budget_s: float) -> float:
-        """Return how long a worker may replay its corpus without a pause."""
+        """Return how long the job may replay its corpus, by the time that it can expect."""
         usual_s = self.earlier.runs[-1].active_s if self.earlier.runs else 0.0
-        return LOAD_SHARE * min(max(equal_s, usual_s), budget_s)
+        return REPLAY_SHARE * min(max(equal_s, usual_s), budget_s)
 
     def replace_baseline(self, baseline: Baseline) -> None:
         """Set the baseline that `add` stores."""

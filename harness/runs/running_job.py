@@ -75,10 +75,7 @@ class RunningJob:
 
     history: JobHistory | None = None
     load_s = 0.0
-    capacity = 0
-    """See `Spec`."""
-    starts_afresh = False
-    """Whether the lane has only a sample of the corpus, so that lane 1 judges its finds."""
+    """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
 
     def __init__(
         self,
@@ -146,7 +143,7 @@ class RunningJob:
     @property
     def discovered(self) -> int:
         """The number of features that this run found in addition to those of the initial corpus."""
-        return 0 if self.starts_afresh else self.totals.discovered
+        return self.totals.discovered
 
     @property
     def has_worked(self) -> bool:
@@ -172,7 +169,8 @@ class RunningJob:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job, dictionary = self.job, self.job.dictionary
         mode, tests = self._options.mode, self.limit.of_tests
-        has_store = mode.grows_corpus and not self.starts_afresh
+        has_store = mode.grows_corpus
+        history = self.history if self.load_s else None
         is_changed = self.history is not None and self.history.change is not ChangeNearness.NONE
         spec = dataclasses.replace(
             job.spec(self._folder / str(self.restarts + 1)),
@@ -181,7 +179,8 @@ class RunningJob:
             store=str(self.corpus.folder) if has_store else "",
             index=str(self.corpus.claims.path(self.reader)) if has_store else "",
             load_s=self.load_s if self.start_s is None else 0.0,
-            capacity=self.capacity if has_store else 0,
+            features=str(history.features) if history else "",
+            code=history.code if history else "",
             is_changed=is_changed and self.start_s is None,
             seeds=(str(self.seeds_folder),),
             inputs=self.large_seeds if self._earlier_executions == self.totals.repeated else (),
@@ -235,8 +234,7 @@ class RunningJob:
         A deterministic run never collects them.
         """
         if self._options.mode.grows_corpus:
-            finder = "" if self.starts_afresh else self.reader
-            return str(self.corpus.inbox.box(self._folder.name, finder))
+            return str(self.corpus.inbox.box(self._folder.name, self.reader))
         if not self._continues:
             self._found = self._folder / f"found-{self.restarts + 1}"
         self._found.mkdir(parents=True, exist_ok=True)
@@ -356,7 +354,7 @@ class RunningJob:
     def judge(self, verdicts: Mapping[str, str], damaged: Sequence[str] = ()) -> None:
         """Pass the worker's verdicts on stored inputs to the corpus."""
         if self.history is not None:
-            verdicts = self.history.admit(verdicts, self.totals.edges)
+            verdicts = self.history.admit(verdicts, self.totals.certain_edges)
         self.corpus.judge(self.reader, verdicts, damaged)
 
     def reap(self, ended: bool) -> Death | None:

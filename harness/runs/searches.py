@@ -38,6 +38,8 @@ class Searches:
                 self._catch_up_s[running] = round(taken_s, 3)
             if running.totals.gains:
                 self._take_gains(running)
+            if running.totals.states > self._searches[running.job.selected.name].states:
+                self._take_states(running)
         found = self._findings.found.values()
         new = (event.crash for event in found if event.new and event.failed_again)
         counts = collections.Counter(self._findings.jobs[crash].selected.name for crash in new)
@@ -60,6 +62,12 @@ class Searches:
         if search.edges > known:
             search.note_find()
 
+    def _take_states(self, running: RunningJob) -> None:
+        search = self.current(running.job.selected.name)
+        search.states = running.totals.states
+        if running.history is None or search.states > running.history.earlier.states:
+            search.note_find()
+
     def take_discoveries(self, running: RunningJob) -> tuple[int, ...]:
         """Return the lane's execution count at each of its discoveries since the last call."""
         return tuple(self._unreported.pop(running, [])[-MOST_DISCOVERIES:])
@@ -71,6 +79,7 @@ class Searches:
         lanes = [self._slots.jobs[index] for index in self._slots.lanes()[name]]
         if name not in self._complete:
             search = self.current(name)
+            search.edges = max(lane.totals.edges for lane in lanes)  # replays may have refuted some
             self._complete[name] = (search, None)
             if running.history is not None and search.executions:
                 entry = self._entry(lanes, search, end.crashes)

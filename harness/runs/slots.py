@@ -7,12 +7,8 @@ measures real time.
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-import math
-import random
 import re
-import shutil
 import time
 from collections.abc import Hashable, Sequence
 
@@ -28,7 +24,6 @@ from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.shared_budget import SharedBudget
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
 USEFUL_S = 0.5
@@ -37,9 +32,6 @@ LONGEST_NAME = 240
 """The length at which the name of a job's folder is cut. File systems allow 255 bytes."""
 MARGIN = 1.5
 """The factor by which the next subject's import may be slower than the slowest one so far."""
-SAMPLE_SHARE = 0.1
-MOST_SAMPLED = 100
-"""The share and the greatest number of the stored inputs from which a lane starts afresh."""
 
 
 class Slots:
@@ -106,7 +98,6 @@ class Slots:
             running.history = JobHistory(job, running.corpus)
         if running.history is not None and options.executions is None:
             running.load_s = running.history.load_s(self.equal_share_s, options.budget_s)
-            running.capacity = running.history.capacity(self.equal_share_s)
         self.jobs.append(running)
         self.subjects.append(self._fork_servers.group_of(job) or subject_of(job))
         self._lanes.setdefault(job.selected.name, []).append(len(self.jobs) - 1)
@@ -246,8 +237,6 @@ class Slots:
         # The examples are so many that they would use up a small number of executions.
         running.limit.stored = sum(1 for folder in examples for _ in folder.iterdir())
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
-        if running.starts_afresh:
-            _stage_sample(running, random.Random(self._options.seed))
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
 
     def sharing(self, corpus: Corpus) -> set[str]:
@@ -273,12 +262,3 @@ class Slots:
         for running in self.jobs:
             running.discard()
         self._fork_servers.close()
-
-
-def _stage_sample(running: RunningJob, chance: random.Random) -> None:
-    """Add a few of the stored inputs that a job needs to its seeds."""
-    verdicts = running.corpus.claims.verdicts(running.reader)
-    names = sorted(name for name, verdict in verdicts.items() if verdict == NEEDED)
-    for name in chance.sample(names, min(math.ceil(SAMPLE_SHARE * len(names)), MOST_SAMPLED)):
-        with contextlib.suppress(OSError):  # another run has pruned it
-            shutil.copyfile(running.corpus.folder / name, running.seeds_folder / name)

@@ -187,7 +187,8 @@ class Supervisor:
             yield from self._read_worker(index, running)
         self._searches.update()
         yield from self._take_verdicts()
-        yield from self._envelopes([*self._plateaus.review(), *self._sharing.review()])
+        yield from self._envelopes([*self._plateaus.review()])
+        self._sharing.review()
         if self._mode.collects_group_evidence:
             self._collector.poll()
         if self._mode.grows_corpus:

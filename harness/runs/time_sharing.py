@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.corpora import priorities
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
 from fuzzfarm.harness.corpora.priorities import Standing, Yield
-from fuzzfarm.harness.events.events import Noticed
-from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
@@ -20,16 +18,11 @@ REVIEW_S: Final = 0.2
 LEAST_QUIET_S: Final = 1.5
 TRIAL_SHARE: Final = 0.2
 """The part of an equal share for which a check must have been quiet, and on changed code, run."""
-AFRESH_EVERY: Final = 3
-"""The number of quiet runs from one fresh start of a saturated check to the next."""
-AFRESH_AFTER_S: Final = 300.0
-"""The quiet time within one run after which a check starts afresh regardless."""
 START_FACTOR: Final = 5
 LEAST_LANE_S: Final = 2.0
 """A further lane must have this time to fuzz, and `START_FACTOR` times that of its start."""
 LANES_PER_SLOT: Final = 3
 """The limit on further lanes, each of which takes memory until the run ends."""
-AFRESH: Final = "the job is saturated, so a further worker starts afresh from a part of its corpus"
 
 
 class TimeSharing:
@@ -43,8 +36,8 @@ class TimeSharing:
         self._spare_lanes = LANES_PER_SLOT * options.parallel
         self._reviewed_s = 0.0
 
-    def review(self) -> Iterator[tuple[Job, Noticed]]:
-        """Update the weights of the lanes, add lanes, and yield a notice for each fresh start."""
+    def review(self) -> None:
+        """Update the weights of the lanes, and add lanes."""
         if not self._is_used or time.monotonic() - self._reviewed_s < REVIEW_S:
             return
         self._reviewed_s = time.monotonic()
@@ -59,7 +52,7 @@ class TimeSharing:
         rest_s = slots.left_s() * self._options.parallel
         for name, weight in weights.items():
             expected_s = rest_s * weight / sum(weights.values())
-            yield from self._add_lane(name, standings, expected_s)
+            self._add_lane(name, standings, expected_s)
         slots.turns.reweigh(
             {index: weights[name] / len(lanes) for name, lanes in checks.items() for index in lanes}
         )
@@ -78,22 +71,14 @@ class TimeSharing:
             state = Yield.FINDING
         return Standing(state, change, weight)
 
-    def _add_lane(
-        self, name: str, standings: Mapping[str, Standing], expected_s: float
-    ) -> Iterator[tuple[Job, Noticed]]:
+    def _add_lane(self, name: str, standings: Mapping[str, Standing], expected_s: float) -> None:
         """Give a check a further lane, if it can use one in the time that it can expect."""
         slots = self._slots
         lanes = [slots.jobs[index] for index in slots.lanes()[name]]
         first, least_s = lanes[0], max(LEAST_LANE_S, START_FACTOR * (lanes[0].start_s or 0.0))
         if not (self._spare_lanes and first.job.runs_in_parallel and slots.left_s() > least_s):
             return
-        if standings[name].state is Yield.SATURATED:
-            is_due = not any(lane.starts_afresh for lane in lanes) and self._is_stale(first)
-            if is_due and expected_s / (len(lanes) + 1) > least_s:
-                self._spare_lanes -= 1
-                slots.add_lane(name).starts_afresh = True
-                yield first.job, Noticed(AFRESH)
-        elif first.totals.has_caught_up and standings[name].state is not Yield.UNKNOWN:
+        if first.totals.has_caught_up and standings[name].state in (Yield.FINDING, Yield.QUIET):
             # One lane can use only one core, so saturated checks would get all the other cores.
             others = (other for other in standings if standings[other].state is not Yield.SATURATED)
             has_core = sum(len(slots.lanes()[other]) for other in others) < self._options.parallel
@@ -101,13 +86,3 @@ class TimeSharing:
             if has_core and is_needed and expected_s > len(lanes) * slots.left_s() + least_s:
                 self._spare_lanes -= 1
                 slots.add_lane(name)
-
-    def _is_stale(self, first: RunningJob) -> bool:
-        """Return whether a saturated check is due for a fresh start."""
-        if self._searches.current(first.job.selected.name).quiet_s > AFRESH_AFTER_S:
-            return True
-        if first.history is None or not (quiet_runs := first.history.earlier.quiet_runs):
-            return False
-        # The count stops at the length of the history, and chance takes its place.
-        number = quiet_runs if quiet_runs < len(first.history.earlier.runs) else self._options.seed
-        return number % AFRESH_EVERY == AFRESH_EVERY - 1

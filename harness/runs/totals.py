@@ -41,6 +41,10 @@ class Totals:
     blocked_failures: set[str] = dataclasses.field(default_factory=set)
     """The fingerprints of the failures that the sandbox turned out to cause."""
     edges: int = 0
+    certain_edges: int = 0
+    """The part of `edges` that does not rest on inputs which are waiting for their replay."""
+    _measured_edges: int = 0
+    states: int = 0
     features: int = 0
     gains: list[Gain] = dataclasses.field(default_factory=list)
     """The increases of `edges` that `Searches` has not taken yet."""
@@ -160,7 +164,10 @@ class Totals:
         if coverage.edges > self.edges:
             self.gains.append(Gain(executions, coverage.edges, coverage.origin == SEARCH))
         before = self.features
-        self.edges = max(self.edges, coverage.edges)
+        self._measured_edges = max(self._measured_edges, coverage.edges - coverage.remembered)
+        self.edges = max(self._measured_edges, coverage.edges)
+        self.certain_edges = self._measured_edges if coverage.is_loading else self.edges
+        self.states = max(self.states, coverage.states)
         self.features = max(before, coverage.features)
         if coverage.origin == INITIAL and self._inherited is None:
             self._inherited, self.loaded = self.features, executions

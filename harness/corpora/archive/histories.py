@@ -46,7 +46,7 @@ def pull(home: Home, place: Remote, objects: Mapping[str, int] | None = None) ->
 
 def push(home: Home, place: Remote, objects: Mapping[str, int] | None = None) -> None:
     """Merge the histories of a state directory into those of a remote."""
-    own = [stored for stored in _local(home) if _is_public(stored)]
+    own = publishable(home)
     if not own:
         return
     found = _read(place, objects)
@@ -67,6 +67,11 @@ def push(home: Home, place: Remote, objects: Mapping[str, int] | None = None) ->
 def merge(home: Home, other: Home) -> None:
     """Merge the histories of another state directory into this one."""
     _store(home, _local(other))
+
+
+def publishable(home: Home) -> list[Stored]:
+    """Return the histories of a state directory that may leave the machine."""
+    return [stored for stored in _local(home) if _is_public(stored)]
 
 
 def _local(home: Home) -> Iterator[Stored]:

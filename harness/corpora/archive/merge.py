@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 
-from fuzzfarm.harness.corpora.archive import histories, local_corpus
+from fuzzfarm.harness.corpora.archive import histories, local_corpus, measurements
 from fuzzfarm.harness.support.home import Home, find_home
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -48,4 +48,5 @@ def merge(home: Home, other: Home) -> MergeResult:
             intake.take(item)
     intake.close()
     histories.merge(home, other)
+    measurements.merge(home, other)
     return MergeResult(str(other.root), inputs, intake.new, inputs - readable)

@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.corpora.archive import histories, imported_packs
+from fuzzfarm.harness.corpora.archive import histories, imported_packs, measurements
 from fuzzfarm.harness.corpora.archive.errors import GoneError, UnreachableError
 from fuzzfarm.harness.corpora.archive.local_corpus import CorpusImporter
 from fuzzfarm.harness.corpora.archive.pack import (
@@ -87,6 +87,7 @@ class _Pull:
         try:
             self._take_until_quiet()
             histories.pull(self._home, self._held.place, self._held.objects)
+            measurements.pull(self._home, self._held.place, self._held.objects)
         except UnreachableError as error:
             broken = (str(error),)
         self._intake.close()

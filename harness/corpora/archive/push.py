@@ -7,7 +7,13 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.corpora.archive import histories, imported_packs, local_corpus, tombstones
+from fuzzfarm.harness.corpora.archive import (
+    histories,
+    imported_packs,
+    local_corpus,
+    measurements,
+    tombstones,
+)
 from fuzzfarm.harness.corpora.archive.errors import GoneError
 from fuzzfarm.harness.corpora.archive.pack import (
     ELSEWHERE,
@@ -85,6 +91,7 @@ class Push:
             self._round()
             seen = set(held.packs)
         histories.push(self._home, held.place, held.objects)
+        measurements.push(self._home, held.place, held.objects)
         now = _all(held.indexes[name] for name in held.packs if name in held.indexes)
         return Pushed(
             there=len(now),

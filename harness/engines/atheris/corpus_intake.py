@@ -8,7 +8,9 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome, Search
+from fuzzfarm.harness.engines.byte_mutation.stored_inputs import StoredInputs
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.instrumentation import feature_keys
 from fuzzfarm.harness.workers.instrumentation.coverage import features_of
 from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
@@ -24,6 +26,8 @@ class CorpusIntake:
         self._search = search
         self.reached = self.reached_failing = 0
         """The features of the stored inputs that pass, and of those that fail."""
+        if backlog.features is not None:
+            search.stored = StoredInputs(backlog.features, search.subject.counters)
         search.on_written = lambda data: backlog.know(hashlib.sha256(data).hexdigest())
 
     @property
@@ -39,12 +43,17 @@ class CorpusIntake:
             self.take(self.backlog.portion())
         self.backlog.send()
 
+    def inherit(self) -> None:
+        """Make the measured inputs that have not run yet parents of the search."""
+        for data, measured in self.backlog.parents():
+            self._search.inherit(data, len(feature_keys.branches_in(measured.features)))
+
     def take(self, items: Iterable[SharedInput]) -> None:
         """Run these inputs, offer them to the search, and record their verdicts."""
         for item in items:
             outcome, counters = self._search.take(item.data)
             # Two workers would otherwise take each other's inputs for unnecessary.
-            if not item.needed:
+            if not item.needed or self._search.stored is not None:
                 self.judge(item, outcome, counters)
 
     def judge(self, item: SharedInput, outcome: ExecutionOutcome | None, counters: bytes) -> None:
@@ -57,7 +66,10 @@ class CorpusIntake:
             self.reached_failing |= features
         else:
             self.reached |= features
-        self.backlog.judge(item, SPENT if fails and verdict == NEEDED else verdict)
+        if (stored := self._search.stored) is not None and outcome is None:
+            self.backlog.judge_by_features(item, len(item.data), stored.keyed(features))
+        else:
+            self.backlog.judge(item, SPENT if fails and verdict == NEEDED else verdict)
 
 
 def files_in(folders: Iterable[str]) -> list[bytes]:

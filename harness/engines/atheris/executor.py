@@ -139,15 +139,14 @@ class Executor:
 
 def _guided(guide: Guide, run: Run) -> Run:
     """Return `run` with the server's edges counted as branches, and slow inputs ignored."""
-    count = coverage.extra_counters(SERVER_EDGES)
-    numbers: dict[int, int] = {}
+    count = coverage.extra_counters("server", SERVER_EDGES)
 
     def guided(data: bytes, subject: Any) -> object:
         guide.begin()
         result = run(data, subject)
         edges = guide.end()
         for edge in edges or ():
-            count(numbers.setdefault(edge, len(numbers) % SERVER_EDGES))
+            count(edge)
         return ExecutionOutcome.IGNORED if edges is None else result
 
     return guided

@@ -30,6 +30,7 @@ from fuzzfarm.harness.engines.byte_mutation.strategies import strategies_of
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog
+from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
 from fuzzfarm.harness.workers.instrumentation import (
     coverage,
     late_imports,
@@ -69,6 +70,9 @@ SAMPLE_S: Final = 0.02
 class AtherisWorker:
     """The state of a worker for a check of bytes."""
 
+    learns_from_replays = False
+    """Whether the search can only mutate the inputs that this process has executed."""
+
     def __init__(self, context: WorkerContext) -> None:
         spec, loaded = context.spec, context.loaded
         if not sys_monitoring.has_atheris() and sys_monitoring.finds_atheris():
@@ -90,8 +94,8 @@ class AtherisWorker:
         self._limit = -1
         """The number of executions after which to stop, once the initial inputs have run."""
         self._reported_s = self._sampled_s = self._covered_s = self._looks_at_s = 0.0
-        self._sent = (0, False)
-        """The features and `is_loading` of the latest message about coverage."""
+        self._sent = (0, 0, False)
+        """The branches, features and `is_loading` of the latest message about coverage."""
         self._has_ticked = self._has_searched = False
         self._watch = Watchdog(
             loaded.check.timeout_s,
@@ -185,6 +189,8 @@ class AtherisWorker:
                 search.adopt(data)
         if self._intake is not None:
             self._intake.begin(takes_all=clock.is_counted)
+            if not self.learns_from_replays:
+                self._intake.inherit()
         return 0 if spec.deterministic else len(spec.inputs)
 
     def _after_batch(self) -> None:
@@ -215,8 +221,7 @@ class AtherisWorker:
             if clock.is_counted and not self._intake.backlog.has_waiting:
                 with self._by_the_clock():  # the look for new inputs may use the subject's modules
                     portion = iter([*portion])
-            with stopwatch.doing(Activity.CORPUS):
-                self._intake.take(portion)
+            self._intake.take(portion)
             self._send_coverage(IMPORTED)
 
     def _by_the_clock(self) -> contextlib.AbstractContextManager[None]:
@@ -226,11 +231,17 @@ class AtherisWorker:
     def _send_coverage(self, origin: str) -> None:
         search = self._search
         is_loading = self._intake is not None and self._intake.backlog.is_loading
-        if (search.features, is_loading) == self._sent and origin != INITIAL:
+        stored = search.stored.coverage if search.stored else StoredCoverage()
+        remembered = len(stored.unseen_branches)
+        edges = search.branches.bit_count() + remembered
+        features = search.features.bit_count() + len(stored.unseen)
+        if (edges, features, is_loading) == self._sent and origin == SEARCH:
             return
-        self._sent, self._covered_s = (search.features, is_loading), clock.now_s()
-        edges, features = search.branches.bit_count(), search.features.bit_count()
-        self._channel.send(Coverage(edges, features, origin, self._executor.count(), is_loading))
+        self._sent, self._covered_s = (edges, features, is_loading), clock.now_s()
+        executions = self._executor.count()
+        self._channel.send(
+            Coverage(edges, features, origin, executions, is_loading, remembered=remembered)
+        )
 
     def _milestone(self, execution: int) -> int:
         """Do what is due before this execution, and return the number of the next such one."""
@@ -270,7 +281,7 @@ class AtherisWorker:
             self._send_coverage(SEARCH if self._scheduler else IMPORTED)
             self.report()
             if self._intake is not None:
-                self._intake.backlog.send()
+                self._intake.backlog.save()
         os._exit(0)
 
     def report(self) -> None:

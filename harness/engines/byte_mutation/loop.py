@@ -16,9 +16,10 @@ import string
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.byte_mutation.pool import Entry, Pool
+from fuzzfarm.harness.engines.byte_mutation.pool import FRESH, Entry, Pool
 from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
 from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler
+from fuzzfarm.harness.engines.byte_mutation.stored_inputs import StoredInputs
 from fuzzfarm.harness.workers.instrumentation.coverage import (
     LEAST_COUNTED,
     Counters,
@@ -98,6 +99,9 @@ class Search:
         self.listeners: list[Callable[[Entry], None]] = []
         """The functions that are called with each entry when it has been described."""
         self.on_written: Callable[[bytes], None] = lambda _: None
+        self.stored: StoredInputs | None = None
+        self._inherited: dict[bytes, Entry] = {}
+        """The entries for stored inputs that were added without an execution."""
         self.preparations: dict[str, Callable[[], None]] = {}
         """For some strategies, work that comes before a batch but does not count as its cost."""
         self.parent = Entry(b"", 0, 0)
@@ -297,13 +301,22 @@ class Search:
         """Execute a seed or a stored input, keep it if it is new, and return as `measure` does."""
         began_s = clock.searching_s()
         outcome, counters = self.measure(data)
-        if outcome is not ExecutionOutcome.IGNORED:
+        if (entry := self._inherited.get(data)) is not None and outcome is None:
+            entry.first = branches_of(counters) & ~self.branches
+            self._absorb(entry, counters, clock.searching_s() - began_s)
+        elif outcome is not ExecutionOutcome.IGNORED:
             # The empty input is never stored, so it must not make others look unnecessary.
             judged = ExecutionOutcome.REJECTED if not data and outcome is None else outcome
             entry = self._offer(data, features_of(counters), branches_of(counters), judged)
             if entry is not None:
                 self._count(entry, counters, clock.searching_s() - began_s)
         return outcome, counters
+
+    def inherit(self, data: bytes, owned: int) -> None:
+        """Make a stored input a parent without executing it. It owns `owned` branches."""
+        if len(data) <= self.subject.max_size:
+            entry = self._inherited[data] = Entry(data, 0, 0, owned=owned, picks=FRESH)
+            self.pool.add(entry)
 
     def _judge(self, data: bytes, outcome: ExecutionOutcome | None) -> bool:
         """Keep an input if it is new, and return whether its chain of mutations ends."""
@@ -324,15 +337,31 @@ class Search:
             taken = branches_of(counters)
             features |= branches & ~taken
             branches |= taken
+        is_stored = False
+        if self.stored is not None and outcome is None:
+            unseen = features & ~self.features if counters else branches & ~self.branches
+            is_stored = self.stored.see(unseen, has_counts=bool(counters))
+        if is_stored and self._inherited:  # a parent has these features already
+            self._cover(features if counters else 0, branches)
+            return False
         entry = self._offer(data, features, branches, outcome)
-        if entry is not None:
-            self._finds += NEW_BRANCH if entry.first else NEW_COUNT
-            if counters:
-                self._count(entry, counters, self.parent.cost_s)
-            if outcome is None and len(data) <= self.subject.stored_size:
-                self._account.inputs += 1
-                self._write(entry, data)
-        return entry is not None or outcome not in (None, ExecutionOutcome.REJECTED)
+        if entry is None:
+            return outcome not in (None, ExecutionOutcome.REJECTED)
+        self._finds += NEW_BRANCH if entry.first else NEW_COUNT
+        if outcome is None and len(data) <= self.subject.stored_size and not is_stored:
+            self._account.inputs += 1
+            self._write(entry, data)
+        if counters:
+            self._count(entry, counters, self.parent.cost_s)
+        return True
+
+    def _cover(self, features: int, branches: int) -> None:
+        """Count the coverage of a passing input as reached."""
+        if self.stored is not None and self.stored.coverage.unseen:
+            self.stored.coverage.see(self.stored.keyed(features & ~self.features))
+        self.features |= features
+        self.branches |= branches
+        self._seen |= branches
 
     def _offer(
         self, data: bytes, features: int, branches: int, outcome: ExecutionOutcome | None
@@ -342,8 +371,7 @@ class Search:
             entry = Entry(data, features & ~self.features, branches & ~self.branches)
             if not (entry.unique or entry.first):
                 return None
-            self.features |= features
-            self.branches |= branches
+            self._cover(features, branches)
             self.found_at = self.subject.executions()
         else:
             entry = Entry(data, 0, branches & ~self._seen, passes=False)
@@ -376,9 +404,12 @@ class Search:
         longer, parent.data, parent.is_described = parent.data, data, False
         # Whether the supervisor has already taken the longer one depends on the clock.
         if (folder := self.subject.folder) is not None and not clock.is_counted:
-            if parent.is_written:
-                (folder / _name(longer)).unlink(missing_ok=True)
+            was_written = parent.is_written
             self._write(parent, data)
+            if self.stored is not None:
+                self.stored.record(data, features)
+            if was_written and (self.stored is None or self.stored.is_redundant(longer)):
+                (folder / _name(longer)).unlink(missing_ok=True)
         return False
 
     def _write(self, entry: Entry, data: bytes) -> None:
@@ -392,7 +423,7 @@ class Search:
         if entry.is_described:
             return
         entry.is_described, is_new = True, not entry.children
-        if entry.passes and not entry.branches:
+        if entry.passes and not entry.branches and entry.data not in self._inherited:
             entry.fields = self.subject.split(entry.data, lambda _: self._measure_entry(entry))
             if not entry.branches:  # the fields are known without an execution
                 self._measure_entry(entry)
@@ -409,14 +440,21 @@ class Search:
     def _measure_entry(self, entry: Entry) -> None:
         began_s = clock.searching_s()
         outcome, counters = self.measure(entry.data)
-        self._count(entry, counters, clock.searching_s() - began_s)
         if outcome is None:
-            features = features_of(counters)
-            entry.unique = (entry.unique & features) | (features & ~self.features)
-            self.features |= features
-            self.branches |= entry.branches
+            self._absorb(entry, counters, clock.searching_s() - began_s)
+        else:
+            self._count(entry, counters, clock.searching_s() - began_s)
+
+    def _absorb(self, entry: Entry, counters: bytes, took_s: float) -> None:
+        """Record the first counted execution of a passing entry."""
+        self._count(entry, counters, took_s)
+        features = features_of(counters)
+        entry.unique = (entry.unique & features) | (features & ~self.features)
+        self._cover(features, entry.branches)
 
     def _count(self, entry: Entry, counters: bytes, took_s: float) -> None:
+        if self.stored is not None and entry.is_written and entry.passes:
+            self.stored.record(entry.data, features_of(counters))
         self.pool.describe(entry, counters)
         entry.work_s = sum(counters) * BRANCH_S
         entry.cost_s = EXECUTION_S + entry.work_s if clock.is_counted else took_s

@@ -54,7 +54,8 @@ class Operands:
         search.listeners.append(self._notice)
 
     def _notice(self, entry: Entry) -> None:
-        if entry.first or not entry.unique or self._random() < 0.25:
+        is_adopted = not (entry.unique or entry.owned)
+        if entry.first or is_adopted or self._random() < 0.25:
             self._unstudied.append(entry)
 
     def has_unstudied(self) -> bool:

@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit.generation.fields import Field
 
 _LEVELS: Final = 6
 """The number of inputs from which on a branch that they all take is not rare."""
-_FRESH: Final = 12
+FRESH: Final = 12
 """The number of times that an input is picked until it has lost half of its head start."""
 _PLAIN: Final = 0.25
 """The weight of an input that was kept only for its hit counts."""
@@ -39,6 +39,8 @@ class Entry:
     """Whether the input passes. Others are never stored, but often lead to further code."""
     is_described: bool = False
     branches: int = 0
+    owned: int = 0
+    """The number of branches for which earlier runs have found no smaller input."""
     cost_s: float = 0.0
     """The recent effort for one execution of its mutations, or 0 until it is measured."""
     work_s: float = 0.0
@@ -112,16 +114,16 @@ class Pool:
             speed = usual_s / entry.cost_s if entry.cost_s > 0 else 1.0
             # A pick of a fast entry runs more mutations, and one of a slow entry takes longer.
             fast: float = min(speed, 4.0) ** _SPEED if speed > 0.25 else 4 * speed * 0.25**_SPEED
-            fresh = 1 + 4 * _FRESH / (_FRESH + entry.picks)
+            fresh = 1 + 4 * FRESH / (FRESH + entry.picks)
             useful = 1 - 0.9 * min(entry.repeats / (entry.children + 4), 1)
             return (
-                (1 + math.sqrt(rarity))
+                (1 + math.sqrt(max(rarity, entry.owned)))
                 * fast
                 * fresh
                 * useful
                 * entry.nearness
                 * (1 if entry.passes else 0.5)
-                * (1 if entry.first else _PLAIN)
+                * (1 if entry.first or entry.owned else _PLAIN)
             )
 
         weights = with_share([*map(weight, self.entries)], [it.changed for it in self.entries])

@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.choices.features import Features
 from fuzzfarm.harness.engines.choices.feedback import (
     Feature,
     Feedback,
+    Goal,
     Operands,
     branch_of,
     server_branches,
@@ -22,10 +23,11 @@ from fuzzfarm.harness.engines.choices.feedback import (
 from fuzzfarm.harness.engines.choices.known_failures import KnownFailures
 from fuzzfarm.harness.engines.choices.mutate import CaseMutator
 from fuzzfarm.harness.engines.choices.plain_runs import Tee
-from fuzzfarm.harness.engines.choices.pool import CasePool, PooledCase
+from fuzzfarm.harness.engines.choices.pool import CasePool, Near, PooledCase
 from fuzzfarm.harness.engines.choices.provider import Bias, ChoiceRecorder, GuidedProvider
 from fuzzfarm.harness.engines.choices.rarity import Rarity
 from fuzzfarm.harness.engines.choices.sequences import Sequences
+from fuzzfarm.harness.engines.choices.stored_parents import StoredParents, keyed
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -81,6 +83,10 @@ NARROW: Final = 0.5
 """The share of a state machine's test cases in which each strategy keeps to a few values."""
 NARROW_OTHERS: Final = 0.1
 """The value that replaces `NARROW` for other tests."""
+STORED: Final = 0.4
+"""The share of the test cases that are mutants of stored ones, while those lack a successor."""
+_CHOICE_BYTES: Final = 4
+"""The size that each choice adds to a test case when the corpus compares two of them."""
 _KEPT_OPERANDS: Final = 200
 _KEPT_PASSING: Final = 12
 
@@ -93,6 +99,11 @@ class Explorer:
 
     fingerprint: str | None = None
     """The fingerprint of the latest execution's failure, unless that has no verdict."""
+    latest_size = 0
+    """The size by which the corpus compares the latest judged test case with others."""
+    stored: StoredParents | None = None
+    sample = False
+    """Whether to add the next execution to the `rarity` sample."""
 
     def __init__(
         self,
@@ -111,8 +122,6 @@ class Explorer:
         self.valid = False
         """Whether any test case was valid. `assume` and `filter` may reject them all."""
         self.rarity = Rarity()
-        self.sample = False
-        """Whether to add the next execution to the `rarity` sample."""
         self.failed = False
         """Whether the latest execution failed."""
         self.passed: ConjectureData | None = None
@@ -130,6 +139,7 @@ class Explorer:
         self.on_entry: Callable[[], None] = lambda: None
         """Is called when the latest execution has entered the pool with a new feature."""
         self.latest_features: set[Feature] = set()
+        self._latest_apart: dict[Goal, float] = {}
         self.known = KnownFailures()
         self._repeated = False
         """Whether the latest execution ended in a known failure."""
@@ -160,13 +170,31 @@ class Explorer:
         """Whether mutations prefer the test cases that come near a change."""
         return self._tracer is not None
 
+    @property
+    def latest_keys(self) -> dict[int, float]:
+        """The features of the latest judged execution, in the form that the corpus keeps."""
+        return keyed((*self.latest_features, *map(Near, self._latest_apart)), self._latest_apart)
+
+    def continue_from(self, stored: StoredParents) -> None:
+        """Use the test cases of earlier runs, which have had the random start already."""
+        self.stored = stored
+        if stored.coverage.owners:
+            self._early = 0
+
+    def mutate_stored(self) -> ConjectureData | None:
+        """Run a mutant of a stored test case if one is left, and return as `step` does."""
+        choices = self.stored.mutant(self._rng) if self.stored else ()
+        return self._judge(*self._generate((), choices))
+
     def step(self) -> ConjectureData | None:
         """Run a random or mutated test case.
 
-        Return its data if it has a new feature, and None otherwise.
+        Return its data if the corpus needs it, and None otherwise.
         """
         if self.case.detectors is not None and self._probe(self.case.detectors.steering):
             return None
+        if self.stored and self._rng.random() < STORED:
+            return self.mutate_stored()
         share = self.fresh_share if self.executions > self._early else FRESH_EARLY
         is_stale = bool(self._rules) and self.executions > self._latest_new + STALE
         if is_stale != self._is_stale:  # the shares of the past must not carry over
@@ -247,17 +275,20 @@ class Explorer:
             self.sample = False
             self.rarity.add(features)
 
-    def _generate(self, tokens: Sequence[Token]) -> tuple[ConjectureData, Status, set[Feature]]:
+    def _generate(
+        self, tokens: Sequence[Token], choices: Sequence[Any] = ()
+    ) -> tuple[ConjectureData, Status, set[Feature]]:
         if self._leaks is not None:
             self._leaks.before_execution()
         narrow = NARROW if self._rules else NARROW_OTHERS
         # Varied values find shallow bugs sooner, so the first test cases are never narrow.
         is_narrow = self.executions > EARLY // 2 and self._rng.random() < narrow
         bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples)
+        stop = STOP if tokens or choices else 0.0
         data = self._data = ConjectureData(
             random=self._rng,
             provider=GuidedProvider,
-            provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0, "bias": bias},
+            provider_kw={"tokens": tokens, "choices": choices, "stop": stop, "bias": bias},
             observer=self.recorder(),
         )
         steps = RuleLog(bias.picks)
@@ -355,7 +386,8 @@ class Explorer:
     ) -> ConjectureData | None:
         pool = self.pool
         # Copy it, because finalizers and other threads may run the subject's code at any time.
-        apart = self.feedback.apart.copy()
+        apart = self._latest_apart = self.feedback.apart.copy()
+        self.latest_size = _CHOICE_BYTES * (len(data.nodes) + costs.spent()) + data.length
         pool.see(features)
         self._new = False
         self.add_sample(features)
@@ -384,7 +416,12 @@ class Explorer:
         self.note_memory(entry.memory_bytes - sum(old.memory_bytes for old in removed))
         if fresh:
             self.on_entry()
-        return data if fresh and status is Status.VALID else None
+        is_wanted = fresh
+        if self.stored is not None:
+            keys = keyed(won, apart)
+            self.stored.coverage.see(keys)
+            is_wanted = self.stored.coverage.is_improved_by(keys, self.latest_size)
+        return data if is_wanted and status is Status.VALID else None
 
     def _note_comparisons(self, entry: PooledCase, data: ConjectureData) -> None:
         """Store the comparisons of the latest execution in its entry."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
@@ -68,7 +69,8 @@ class Mixture:
     def _new_scheduler(self) -> Scheduler:
         direct, explorer, batch = self._direct, self._search.explorer, self._batch
         floor = STEERED_MUTATION if explorer.is_steered else 0.05
-        strategies = [Strategy("choices", batch(self._mutate_choices), weight=0.2, floor=floor)]
+        step = batch(functools.partial(self._repeat, explorer.step))
+        strategies = [Strategy("choices", step, weight=0.2, floor=floor)]
         if self._plain is not None:
             run, is_owed = batch(self._plain.run), self._plain.is_owed
             strategies.append(Strategy("hypothesis", run, weight=0.05, floor=0.03))
@@ -76,7 +78,8 @@ class Mixture:
             if direct is None:
                 explorer.fresh_share = FRESH_ALONE
         if direct is not None:
-            head_start_s = RANDOM_FIRST_S if self._search.is_time_limited else 0.0
+            is_first = self._search.is_time_limited and not explorer.stored
+            head_start_s = RANDOM_FIRST_S if is_first else 0.0
             # Wrong results often need no new branch, so random test cases keep a large floor.
             strategies += [
                 Strategy("comparisons", batch(direct.solve), floor=0.25),
@@ -84,6 +87,9 @@ class Mixture:
                 Strategy("random", batch(direct.generate), floor=0.2, head_start_s=head_start_s),
                 Strategy("storing", batch(direct.store), 0.0, 0.04, lambda: direct.has_unstored),
             ]
+            if explorer.stored:
+                mutate = batch(functools.partial(self._repeat, explorer.mutate_stored))
+                strategies.append(Strategy("corpus", mutate, 0.2, 0.15, lambda: explorer.stored))
         return Scheduler(strategies)
 
     def _batch(self, run: Callable[[GoesOn], None]) -> Callable[[float], None]:
@@ -96,9 +102,9 @@ class Mixture:
         # The explorer's other features lag behind, so it would be paid for finding them again.
         return failures + explorer.pool.passing_branches + self._direct.finds
 
-    def _mutate_choices(self, goes_on: GoesOn) -> None:
+    def _repeat(self, step: Callable[[], ConjectureData | None], goes_on: GoesOn) -> None:
         while True:
-            if (found := self._search.explorer.step()) is not None:
+            if (found := step()) is not None:
                 self._keep(found)
             if not goes_on():
                 return

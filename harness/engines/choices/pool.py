@@ -134,6 +134,11 @@ class CasePool:
         """The number of distinct branches among the known features."""
         return len({branch_of(feature) for feature in self._owners if type(feature) is int})
 
+    @property
+    def states(self) -> int:
+        """The number of known facts and runs of rules, which only a state machine has."""
+        return sum(type(feature) in (Fact, RuleSequence) for feature in self._owners)
+
     def has_seen_a_branch(self) -> bool:
         """Return whether any execution, including a failing one, took a branch."""
         return any(type(feature) is int for feature in self._seen)

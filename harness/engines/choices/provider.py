@@ -67,6 +67,7 @@ class GuidedProvider(HypothesisProvider):
     """A Hypothesis provider that reads choices from a tree, span by span.
 
     `stop` is the probability of True for a very unlikely boolean for which the tree has no value.
+    `choices` replace the tree for a test case whose spans are unknown.
     """
 
     def __init__(
@@ -75,6 +76,7 @@ class GuidedProvider(HypothesisProvider):
         /,
         *,
         tokens: Sequence[Token] = (),
+        choices: Sequence[Any] = (),
         stop: float = 0.0,
         bias: Bias | None = None,
     ) -> None:
@@ -88,6 +90,7 @@ class GuidedProvider(HypothesisProvider):
         self._variety: dict[Hashable, int] = {}
         self._of_site: dict[Hashable, list[Any]] = {}
         """The values that each strategy has drawn in a narrow test case."""
+        self._data, self._choices = data, choices
         self._tokens = tokens
         self._count = len(tokens)
         self._at = 0
@@ -137,6 +140,11 @@ class GuidedProvider(HypothesisProvider):
 
     def _next(self, kind: type, constraints: Any) -> Any:
         """Return the tree's next value, or None if there is none or it violates the constraints."""
+        if self._choices and self._data is not None and not self._within:
+            at = len(self._data.nodes)  # forced choices never reach a provider
+            is_usable = at < len(self._choices) and type(self._choices[at]) is kind
+            if is_usable and choice_permitted(self._choices[at], constraints):
+                return self._choices[at]
         if self._lost or self._within or self._at >= self._count:
             return None
         value = self._tokens[self._at]

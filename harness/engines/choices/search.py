@@ -11,7 +11,7 @@ import random
 import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.cases import Case
@@ -23,7 +23,7 @@ from fuzzfarm.harness.engines.choices.failures.examples import (
     FailureExamples,
 )
 from fuzzfarm.harness.engines.choices.failures.study import Study
-from fuzzfarm.harness.engines.choices.feedback import Feedback, branch_of
+from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.engines.choices.meaning import failing_values
 from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.shrink import Shrunk
@@ -32,6 +32,7 @@ from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.case_report import Cause
 from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
@@ -116,6 +117,15 @@ Form = Callable[[bytes], bytes]
 """A function that converts the serialized choices of the latest execution to the input to store."""
 
 
+class Reach(NamedTuple):
+    """The figures of one or more searches for the message `Coverage`."""
+
+    edges: int = 0
+    features: int = 0
+    remembered: int = 0
+    states: int = 0
+
+
 class CaseSearch:
     """The search for one test.
 
@@ -146,7 +156,6 @@ class CaseSearch:
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
         self._shrinking_executions = 0
-        self._stored_branches: set[int] = set()
         self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
         self.is_time_limited = around.is_time_limited
@@ -211,13 +220,14 @@ class CaseSearch:
         if fingerprint in self.fingerprints:
             self._around.recorder.count(fingerprint)
 
-    def claim_branches(self) -> bool:
-        """Count the latest test case as stored, and return whether it passed with a new branch."""
-        if self.explorer.failed:
-            return False
-        before, features = len(self._stored_branches), self.explorer.latest_features
-        self._stored_branches.update(branch_of(it) for it in features if type(it) is int)
-        return len(self._stored_branches) > before
+    def reach(self) -> Reach:
+        """Return the coverage of this search together with that of its stored test cases."""
+        pool, parents = self.explorer.pool, self.explorer.stored
+        stored = StoredCoverage() if parents is None else parents.coverage
+        remembered = len(stored.unseen_branches)
+        features = pool.features + len(stored.unseen)
+        states = pool.states + 1 if self.explorer.case.rules else 0
+        return Reach(pool.branches + remembered, features, remembered, states)
 
     def unfinished(self) -> list[FailureExamples]:
         """Return the failures that have a test case to shrink or to trace."""

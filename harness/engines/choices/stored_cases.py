@@ -2,31 +2,29 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import hashlib
-import math
 import pathlib
+import zlib
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.workers.protocol.feature_files import MeasuredInput
 from fuzzfarm.harness.workers.protocol.spec import Spec
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.choices.search import CaseSearch
-
-KEPT_SHARE: Final = 0.8
-"""The part of its capacity to which a full corpus is reduced, which leaves room for new finds."""
 
 
 class CaseStore:
     """A reader and writer of test cases.
 
     It reads the shared corpus in portions, or the job's corpus folder all at once if there is no
-    shared corpus. A corpus that has reached `Spec.capacity` keeps only the test cases that add a
-    branch, because it would otherwise grow until a slow test does nothing but replay it.
+    shared corpus.
     """
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
@@ -37,9 +35,8 @@ class CaseStore:
         self._inputs = [*map(pathlib.Path, spec.inputs)]
         self._folders = [*map(pathlib.Path, spec.seeds)]
         self._backlog = Backlog(spec, channel, max_size_bytes) if spec.store else None
-        self._capacity = spec.capacity or math.inf
-        self._count = self._backlog.needed if self._backlog else 0
-        self._was_full = self._count >= self._capacity
+        self._features = self._backlog.features if self._backlog else None
+        self._parents: dict[int, list[tuple[bytes, MeasuredInput]]] = {}
         if self._corpus is not None and self._backlog is None:
             self._folders.append(self._corpus)
 
@@ -58,8 +55,38 @@ class CaseStore:
     def first(self) -> Iterator[SharedInput]:
         """Yield the first corpus test cases. The rest follow in portions."""
         if self._backlog is not None:
-            # A few large test cases have the branches of many small ones.
-            yield from self._backlog.opening(largest_first=self._was_full)
+            yield from self._backlog.opening()
+
+    def everything_due(self) -> list[SharedInput]:
+        """Return the first corpus test cases for a worker that runs them later, in `replaying`."""
+        return self._backlog.first() if self._backlog is not None else []
+
+    def load_parents(self) -> list[SharedInput]:
+        """Read and return the measured test cases, which then need no replay on unchanged code."""
+        loaded = self._backlog.parents() if self._backlog is not None else []
+        for data, measured in loaded:
+            self._parents.setdefault(measured.test, []).append((data, measured))
+        return [SharedInput(measured.name, data, needed=True) for data, measured in loaded]
+
+    def connect(self, search: CaseSearch, prefix: bytes = b"") -> None:
+        """Give a search the features and the loaded test cases of the inputs with this prefix."""
+        # An engine that must work without Hypothesis's internals also uses this module.
+        from fuzzfarm.harness.engines.choices.stored_parents import StoredParents
+
+        if self._features is not None:
+            test = zlib.crc32(prefix)
+            parents = StoredParents(test, self._features.tests[test])
+            for data, measured in self._parents.pop(test, ()):
+                parents.add(data.removeprefix(prefix), measured)
+            search.explorer.continue_from(parents)
+
+    def may_replay(self, item: SharedInput) -> bool:
+        """Return whether there is time to run a test case now."""
+        return self._backlog is None or not item.is_old or self._backlog.may_replay
+
+    def replaying(self, item: SharedInput) -> contextlib.AbstractContextManager[None]:
+        """Return the context in which a test case runs that was handed out earlier."""
+        return contextlib.nullcontext() if self._backlog is None else self._backlog.replaying(item)
 
     @property
     def is_loading(self) -> bool:
@@ -73,15 +100,17 @@ class CaseStore:
 
     def judge(self, item: SharedInput, search: CaseSearch, *, added: bool) -> None:
         """Record the verdict on the test case that `search` has just replayed."""
-        adds_branch = added and search.claim_branches()
-        if self._was_full and not adds_branch and self._count > KEPT_SHARE * self._capacity:
-            added = False
-        self._count -= item.needed and not added
-        self.record(item, added=added, failed=search.explorer.failed)
+        explorer = search.explorer
+        if self._backlog is None or explorer.stored is None:
+            self.record(item, added=added, failed=explorer.failed)
+        elif explorer.passed is None:
+            self.record(item, added=False, failed=explorer.failed)
+        else:
+            size, keys = explorer.latest_size, explorer.latest_keys
+            self._backlog.judge_by_features(item, size, keys, explorer.stored.test)
 
     def drop(self, item: SharedInput) -> None:
         """Record that a test case that earlier runs needed has no use any more."""
-        self._count -= 1
         self.record(item, added=False, failed=False)
 
     def record(self, item: SharedInput, *, added: bool, failed: bool) -> None:
@@ -91,15 +120,17 @@ class CaseStore:
             self._backlog.judge(item, SPENT if failed else passed)
 
     def send(self) -> None:
-        """Send the supervisor the verdicts recorded since the last call."""
+        """Save the features, and send the supervisor the new verdicts."""
         if self._backlog is not None:
-            self._backlog.send()
+            self._backlog.save()
 
     def offer(self, data: bytes, search: CaseSearch) -> None:
-        """Store the test case that `search` has just found, if it is worth its replays."""
-        if search.claim_branches() or self._count < self._capacity:
-            self._count += 1
-            self.store(data)
+        """Store the test case that `search` has just found, with its features."""
+        self.store(data)
+        explorer = search.explorer
+        if self._features is not None and explorer.stored is not None:
+            name, keys = hashlib.sha256(data).hexdigest(), explorer.latest_keys
+            self._features.record(name, explorer.latest_size, keys, explorer.stored.test)
 
     def store(self, data: bytes) -> None:
         """Put a test case into the corpus."""

@@ -151,8 +151,13 @@ class ChoicesWorker:
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
-        for data in shelf.begin():
-            self._replay(data)
+        if self._drawn is None:  # stored bytes have no choices to mutate
+            with stopwatch.doing(Activity.CORPUS):
+                shelf.load_parents()
+                shelf.connect(search)
+        with stopwatch.doing(Activity.CORPUS):
+            for data in shelf.begin():
+                self._replay(data)
         for number, item in enumerate(shelf.first(), 1):
             self._take(item)
             if number % LOADED_PER_REPORT == 0:
@@ -167,7 +172,8 @@ class ChoicesWorker:
             if self._planned is None:  # a planner shrinks its own inputs
                 search.shrink(self._used_s(), self._used_s)
             was_loading = shelf.is_loading
-            if sum(map(self._take, shelf.portion())) or was_loading != shelf.is_loading:
+            added = [self._take(item) for item in shelf.portion()]
+            if added or was_loading != shelf.is_loading:
                 self._report_coverage(IMPORTED)
         self._recorder.await_servers()
         self.report()
@@ -193,6 +199,7 @@ class ChoicesWorker:
     def _leave(self, _number: int, _frame: object) -> None:
         """Send the pending verdicts, so that no input has to be measured again, and exit."""
         if not self._channel.busy:
+            self._report_coverage(SEARCH)
             self._shelf.send()
         self._loaded.wind_down(lambda: os._exit(0))
 
@@ -202,7 +209,6 @@ class ChoicesWorker:
             self._shelf.judge(item, self._search_for(item.data), added=added)
         return bool(added)
 
-    @stopwatch.doing(Activity.CORPUS)
     def _replay(self, data: bytes) -> bool | None:
         """Run a stored input, and return whether it was added to the pool.
 
@@ -221,6 +227,8 @@ class ChoicesWorker:
         return self._former if self._former and revisions.is_former(stored) else self._search
 
     def _report_coverage(self, origin: str) -> None:
-        pool, executions = self._search.explorer.pool, self._search.explorer.executions
+        reach, executions = self._search.reach(), self._search.explorer.executions
         is_loading = self._shelf.is_loading
-        self._channel.send(Coverage(pool.branches, pool.features, origin, executions, is_loading))
+        self._channel.send(
+            Coverage(origin=origin, executions=executions, is_loading=is_loading, **reach._asdict())
+        )

@@ -18,7 +18,6 @@ from fuzzfarm.harness.workers.protocol.messages import INITIAL, Coverage, Measur
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 
-REVIEW_SHARE: Final = 0.2
 _VERDICTS_PER_MESSAGE: Final = 500
 
 
@@ -52,14 +51,14 @@ def _added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> l
 
 
 def review(spec: Spec, binary: Binary, on_poll: Callable[[], None]) -> Iterator[dict[str, str]]:
-    """Yield new verdicts on the stored inputs, smallest first, within a part of `Spec.load_s`."""
+    """Yield new verdicts on the stored inputs, smallest first, within `Spec.load_s`."""
     known, skipped = CorpusIndex(pathlib.Path(spec.index)).news(), set(spec.deadly)
     stored = (it for it in pathlib.Path(spec.store).glob("?" * 64) if it.name not in skipped)
     files = by_size(path for path in stored if known.get(path.name) not in (IDLE, SPENT))
     if len(files) <= FEW:
         return
     seen, size = set[bytes](), FEW
-    until_s = time.monotonic() + REVIEW_SHARE * spec.load_s
+    until_s = time.monotonic() + spec.load_s
     while files and time.monotonic() < until_s:
         batch, files, size = files[:size], files[size:], min(2 * size, _VERDICTS_PER_MESSAGE)
         counts = new_features(binary, batch, pathlib.Path(spec.folder), on_poll, seen)

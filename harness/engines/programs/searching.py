@@ -41,6 +41,8 @@ REPORT_SHARE: Final = 0.05
 class ProgramsWorker(AtherisWorker):
     """The state of a worker for a package, a class or a function with arguments of any type."""
 
+    learns_from_replays = True
+
     def __init__(self, context: WorkerContext) -> None:
         loaded = context.loaded
         self._calls = loaded.adapter.calls

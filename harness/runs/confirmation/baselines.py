@@ -10,11 +10,10 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.corpora import code_changes
 from fuzzfarm.harness.corpora.baseline import KEY_DIGITS, NO_PASS, Baseline, key_of
+from fuzzfarm.harness.corpora.code_changes import code_with_packages, conditions_of
 from fuzzfarm.harness.corpora.corpora import reader_of
 from fuzzfarm.harness.corpora.corpus import Corpus
-from fuzzfarm.harness.failures.meaning import digest
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support import signals
@@ -23,11 +22,9 @@ from fuzzfarm.harness.workers.analysis.input_outcomes import InputOutcome
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
 from fuzzfarm.harness.workers.further_inputs import MAX_BYTES
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED
-from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
-from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 MOST_NEW: Final = 3000
 """The number of inputs that one run reads in order to add them to a baseline."""
@@ -65,9 +62,7 @@ class JobBaseline:
 
     @functools.cached_property
     def _current(self) -> Baseline:
-        packages = self.job.packages
-        versions = packages.own + packages.shared if packages else ""
-        return Baseline(digest(code_changes.code_of(self.job) + versions), _conditions(self.job))
+        return Baseline(code_with_packages(self.job), conditions_of(self.job))
 
     @property
     def is_outdated(self) -> bool:
@@ -114,20 +109,6 @@ class JobBaseline:
             for path in sorted(self._corpus.folder.glob("[!.]*"))
             if verdicts.get(path.name) in (NEEDED, IDLE)
         }
-
-
-def _conditions(job: Job) -> str:
-    check = job.selected.check
-    subject = job.selected.subject
-    settings = CommonSettings.of_subject(subject)
-    rules = (
-        sorted(settings.declarations),
-        settings.only_allow,
-        settings.allow,
-        check.detect,
-        sorted(job.contract.lacks),
-    )
-    return digest(repr((installed("fuzzfarm"), rules, check.memory_mib)))
 
 
 def _read(paths: Iterable[pathlib.Path]) -> dict[str, bytes]:

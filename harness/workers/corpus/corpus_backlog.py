@@ -1,22 +1,24 @@
 """Feeds the shared corpus to one worker: some inputs at the start, and the rest while it fuzzes.
 
-The subject's corpus index records which inputs this run or an earlier one has measured. Those that
-were needed run first, smallest first, which shows the ones that have become redundant. While other
-inputs are waiting, the worker spends half of its time on them, in small portions.
+The subject's corpus index records which inputs it needs. With `Spec.features`, those run again only
+after a change, in a bounded share of the time. While other inputs are waiting, the worker spends
+half of its time on them, in small portions.
 """
 
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import hashlib
 import os
 import pathlib
 import stat
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
+from fuzzfarm.harness.workers.corpus.corpus_features import CorpusFeatures
 from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
 from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.channel import Channel
@@ -28,19 +30,32 @@ from fuzzfarm.harness.workers.protocol.corpus_index import (
     SPENT,
     CorpusIndex,
 )
+from fuzzfarm.harness.workers.protocol.feature_files import MeasuredInput
 from fuzzfarm.harness.workers.protocol.messages import Measured
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import TICK_S
+from fuzzfarm.targets.support.unpatched import unpatched
 
 FIRST: Final = 1000
-"""The maximum number of inputs that a worker starts with, unless it has `Spec.load_s`."""
+"""The maximum number of inputs that a worker starts with."""
 LOAD_BYTES: Final = 32 << 20
-"""The limit on the size of the needed inputs that it starts with otherwise."""
+"""The limit on the size of the measured inputs that a worker reads as parents."""
+REPLAY_SHARE: Final = 0.1
+"""The share of a job's time for the inputs that earlier runs needed."""
+LEARNING_FACTOR: Final = 3
+"""The factor by which that share grows for a search that can only mutate what it has executed."""
+SPOT_CHECKS: Final = 8
+"""The number of inputs that run again on unchanged code, in case something else has changed."""
+NEGLIGIBLE: Final = 0.05
+"""The part of `Spec.load_s` in which further such inputs run."""
+SAVE_S, SAVE_SHARE = 2.0, 0.01
+"""The shortest interval at which the features are saved, and the share of the time for that."""
 FIRST_S: Final = 0.5
-"""The CPU seconds that a worker spends on its first inputs before it starts fuzzing."""
+"""The seconds that a worker spends on its first inputs before it starts fuzzing."""
 PORTION_S: Final = 0.02
-"""The CPU seconds that one portion of waiting inputs takes."""
+"""The seconds that one portion of waiting inputs takes."""
 LOOK_S: Final = 1.0
 """The wall-clock seconds between two checks for inputs that other workers have found."""
 AGAIN: Final = 8
@@ -75,6 +90,11 @@ class SharedInput:
     is_seed: bool = False
     """Whether it is a seed instead, about which the corpus index has no verdict."""
 
+    @property
+    def is_old(self) -> bool:
+        """Whether an earlier run or worker has needed it."""
+        return bool(self.name) and self.needed and not self.is_recent
+
 
 class Backlog:
     """The corpus inputs that this worker has yet to run.
@@ -107,6 +127,15 @@ class Backlog:
         """The paths of the seeds that have not run yet."""
         self._new_finds: collections.deque[str] = collections.deque()
         self._needed = collections.deque(name for name in names if verdicts.get(name) == NEEDED)
+        self.features: CorpusFeatures | None = None
+        if spec.features:
+            self.features = CorpusFeatures(pathlib.Path(spec.features), spec.code, {*self._needed})
+            self._needed = collections.deque(self.features.in_replay_order(self._needed))
+        self._trusted: list[str] = []
+        """The needed inputs that do not run, unless their measurements are refuted."""
+        self._dropped: set[str] = set()
+        self._replay_factor = LEARNING_FACTOR
+        self._replayed_s, self._save_at_s = 0.0, FIRST_S
         claimed = [name for name in names if verdicts.get(name) == CLAIMED]
         unknown = [name for name in names if name not in verdicts]
         spent = [name for name in names if verdicts.get(name) == SPENT]
@@ -122,44 +151,84 @@ class Backlog:
         self._unmeasured = Shares(locks if shared else None, claimed + unknown)
 
     def first(self) -> list[SharedInput]:
-        """Return the inputs to start with, smallest first.
+        """Return the inputs to start with: the most urgent first, or else the smallest.
 
         Needed inputs are chosen first, and unmeasured inputs fill the list up to `FIRST`.
         """
-        items: list[SharedInput] = []
-        spare_bytes = LOAD_BYTES if self._load_s else 0
-        while len(items) < FIRST or (self._needed and spare_bytes > 0):
+        items: dict[str, SharedInput] = {}
+        while len(items) < FIRST:
             needed = bool(self._needed)
             name = self._needed.popleft() if needed else self._unmeasured.take()
             if name is None:
                 break
-            item = self._take(name, needed)
-            if item is not None:
-                items.append(item)
-                spare_bytes -= len(item.data)
+            if (item := self._take(name, needed)) is not None:
+                items[name] = item
         if not self.measures:
             self._unmeasured = Shares(None, ())  # another worker measures and reports them
-        return sorted(items, key=lambda item: (len(item.data), item.name))
+        names = sorted(items, key=lambda name: (len(items[name].data), name))
+        if self.features is not None:
+            names = self.features.in_replay_order(names)
+        return [items[name] for name in names]
 
-    def opening(self, *, largest_first: bool = False) -> Iterator[SharedInput]:
+    def opening(self) -> Iterator[SharedInput]:
         """Yield those of the first inputs for which there is time, and keep the rest for later."""
-        items = self.first()[::-1] if largest_first else self.first()
-        began_s, began_cpu_s, later = now_s(), time.process_time(), []
+        items, later = self.first(), []
+        began_s = stopwatch.elapsed_s()
         for item in items:
-            cpu_s = time.process_time() - began_cpu_s
-            # Searching earlier would only find the branches of the needed inputs again.
-            is_owed = item.needed and self._load_s and now_s() - began_s < self._load_s
-            if cpu_s < FIRST_S or is_owed:
-                yield item
+            limit_s = FIRST_S
+            if self.features is not None and not self.features.is_stale(item.name):
+                limit_s = min(FIRST_S, NEGLIGIBLE * self._load_s)
+            if stopwatch.elapsed_s() - began_s < limit_s:
+                with self.replaying(item):
+                    yield item
             else:
                 later.append(item)
         self.put_back(later[::-1])
         self.send()
 
+    def parents(self) -> list[tuple[bytes, MeasuredInput]]:
+        """Return the waiting inputs that have measurements, for a search that mutates them as is.
+
+        Those that were measured on the present code then no longer wait, except for a few.
+        """
+        if (features := self.features) is None:
+            return []
+        self._replay_factor = 1
+        found, spare_bytes = [], LOAD_BYTES
+        waiting, self._needed = self._needed, collections.deque()
+        replayed = sum(each.generation == features.generation for each in features.inputs.values())
+        for name in waiting:
+            if name in features.inputs and spare_bytes > 0 and not features.is_redundant(name):
+                if (data := self._read(name)) is None:
+                    continue
+                found.append((data, features.inputs[name]))
+                spare_bytes -= len(data)
+            is_spot_check = replayed + len(self._needed) < SPOT_CHECKS
+            if features.is_stale(name) or is_spot_check or spare_bytes <= 0:
+                self._needed.append(name)
+            else:
+                self._trusted.append(name)
+        return found
+
+    @contextlib.contextmanager
+    def replaying(self, item: SharedInput) -> Iterator[None]:
+        """Account for the time within this context, in which an input runs."""
+        began_s = stopwatch.elapsed_s()
+        with stopwatch.doing(Activity.CORPUS):
+            yield
+        if item.is_old:
+            self._replayed_s += stopwatch.elapsed_s() - began_s
+        if self._trusted and self.features is not None and self.features.is_refuted:
+            self._needed.extend(self._trusted)
+            self._trusted.clear()
+
     @property
-    def needed(self) -> int:
-        """The number of waiting inputs that earlier runs needed."""
-        return len(self._needed)
+    def may_replay(self) -> bool:
+        """Whether the inputs that earlier runs needed have time left."""
+        if self.features is None:
+            return True
+        allowed_s = max(self._load_s, REPLAY_SHARE * stopwatch.elapsed_s())
+        return self._replayed_s < max(self._replay_factor * allowed_s, FIRST_S)
 
     @property
     def is_loading(self) -> bool:
@@ -180,27 +249,29 @@ class Backlog:
 
         This is called on timer ticks, so half a tick early counts as due.
         """
-        if time.process_time() + TICK_S / 2 < self._rest_until_s:
+        if stopwatch.elapsed_s() + TICK_S / 2 < self._rest_until_s:
             return False
         return self.has_waiting or self._tries_again() or now_s() - self._looked_s >= LOOK_S
 
     @property
     def has_waiting(self) -> bool:
-        """Whether any input or seed has yet to run."""
-        return bool(self._new_finds or self._needed or self._unmeasured or self.seeds)
+        """Whether any input or seed has yet to run, and may do so now."""
+        if self._needed and self.may_replay:
+            return True
+        return bool(self._new_finds or self._unmeasured or self.seeds)
 
     def portion(self) -> Iterator[SharedInput]:
         """Yield waiting inputs for `PORTION_S` seconds.
 
         The next portion is due after a pause as long as this one took.
         """
-        began_s = time.process_time()
+        began_s = stopwatch.elapsed_s()
         if now_s() - self._looked_s >= LOOK_S:
             self._looked_s = now_s()
             self._look()
-        while time.process_time() - began_s < PORTION_S:
+        while stopwatch.elapsed_s() - began_s < PORTION_S:
             queue = self._new_finds or self._needed
-            needed = bool(queue)
+            needed = bool(self._new_finds or (self._needed and self.may_replay))
             name = queue.popleft() if needed else self._unmeasured.take()
             if name is None and self._tries_again():
                 name = self._again.popleft()
@@ -210,11 +281,14 @@ class Backlog:
             item = self._take(name, needed, queue is self._new_finds) if name else self._seed()
             if item is not None:
                 handed_s = now_s()
-                yield item
+                with self.replaying(item):
+                    yield item
                 if item.name in self._retried:
                     self._early_s -= now_s() - handed_s
-        end_s = time.process_time()
+        end_s = stopwatch.elapsed_s()
         self._rest_until_s = end_s + (end_s - began_s)
+        if end_s >= self._save_at_s:
+            self.save()
         self.send()
 
     def _tries_again(self) -> bool:
@@ -223,7 +297,25 @@ class Backlog:
         return len(self._retried) < AGAIN and time.process_time() >= self._again_s
 
     def judge(self, item: SharedInput, verdict: str) -> None:
-        """Record the subject's verdict on an input that this backlog has handed out."""
+        """Record the engine's own verdict on an input that this backlog has handed out."""
+        if self.features is not None and not item.is_seed:
+            self.features.check(item.name, ())
+            if verdict == NEEDED or (verdict == IDLE and self._are_few):
+                self.features.record_replay(item.name, len(item.data))
+            else:
+                self.features.forget(item.name)
+        self._note(item, verdict)
+
+    def judge_by_features(
+        self, item: SharedInput, size: int, keys: Mapping[int, float], test: int = 0
+    ) -> None:
+        """Record the features of an input that has passed, and the verdict that follows."""
+        assert self.features is not None, "only a worker with the file makes keys"
+        if item.name and not item.is_seed:
+            self.features.check(item.name, keys)
+            self._note(item, NEEDED if self.features.record(item.name, size, keys, test) else IDLE)
+
+    def _note(self, item: SharedInput, verdict: str) -> None:
         if verdict != SPENT:
             self._retried.discard(item.name)
         if verdict == IDLE and self._are_few:
@@ -236,6 +328,21 @@ class Backlog:
     def know(self, name: str) -> None:
         """Mark an input as found by this worker, so that it is never loaded from the corpus."""
         self._seen.add(name)
+
+    @unpatched
+    def save(self) -> None:
+        """Save the features, and send all verdicts, including those on inputs that others beat."""
+        features, began_s = self.features, stopwatch.elapsed_s()
+        if features is not None and self.measures:
+            with stopwatch.doing(Activity.CORPUS):
+                features.save()
+            for name in features.inputs.keys() - self._dropped if not self._are_few else ():
+                # The supervisor marks a find as needed when it moves it to the folder.
+                if features.is_redundant(name) and pathlib.Path(self._folder, name).exists():
+                    self._dropped.add(name)
+                    self._note(SharedInput(name, b"", needed=True), IDLE)
+        self.send()
+        self._save_at_s = began_s + max(SAVE_S, (stopwatch.elapsed_s() - began_s) / SAVE_SHARE)
 
     def send(self) -> None:
         """Send the supervisor the verdicts and damaged files recorded since the last call."""
@@ -274,6 +381,16 @@ class Backlog:
         if name in self._seen:
             return None
         self._seen.add(name)
+        data = self._read(name)
+        return None if data is None else SharedInput(name, data, needed, is_recent)
+
+    def _read(self, name: str) -> bytes | None:
+        data = self._read_file(name)
+        if data is None and self.features is not None:
+            self.features.forget(name)
+        return data
+
+    def _read_file(self, name: str) -> bytes | None:
         path = f"{self._folder}/{name}"
         try:
             data = read_plain(path, self._max_size_bytes)
@@ -286,7 +403,7 @@ class Backlog:
         if data is None or hashlib.sha256(data).hexdigest() != name:
             self._damaged.append(name)
             return None
-        return SharedInput(name, data, needed, is_recent)
+        return data
 
 
 def read_plain(path: str, max_size_bytes: int) -> bytes | None:

@@ -173,6 +173,11 @@ def reached() -> int:
     return len(_reached)
 
 
+def number_at(place: int) -> int:
+    """Return the number of a branch that has been reached."""
+    return _reached[place].number
+
+
 def only_imported() -> int:
     """Return the number of branches that imports have taken, but no execution."""
     return sum(branch.place < 0 for branch in _imported)

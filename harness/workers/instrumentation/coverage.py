@@ -10,7 +10,12 @@ import sys
 from collections.abc import Callable, Sized
 from typing import Protocol
 
-from fuzzfarm.harness.workers.instrumentation import branch_counts, native_counters, sys_monitoring
+from fuzzfarm.harness.workers.instrumentation import (
+    branch_counts,
+    feature_keys,
+    native_counters,
+    sys_monitoring,
+)
 from fuzzfarm.harness.workers.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.libraries import atheris_internals
@@ -94,6 +99,9 @@ class Counters(Protocol):
     def copy(self) -> bytes:
         """Return the counts of the current execution so far."""
 
+    def number_at(self, index: int) -> int:
+        """Return the number by which `feature_keys` knows the branch with this counter."""
+
     def has_any(self) -> bool:
         """Return whether any execution has taken a branch."""
 
@@ -133,6 +141,12 @@ class InlineCounters:
         counting_s = (branch_counts.reached() + 60) * COUNTING_S
         return min(max(COUNTING_SHARE * execution_s / counting_s, LEAST_COUNTED), 1.0)
 
+    def number_at(self, index: int) -> int:
+        """See `Counters`."""
+        if index < self._native_bytes:
+            return ~index
+        return branch_counts.number_at(index - self._native_bytes)
+
     def has_any(self) -> bool:
         """See `Counters`."""
         return bool(branch_counts.reached() or self.news or self._has_native)
@@ -158,13 +172,33 @@ def collect_custom_coverage() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
     if module is not None:
-        module.listen(extra_counters(module.PLACES))
+        module.listen(extra_counters("custom", module.PLACES))
 
 
-def extra_counters(size: int) -> Callable[[int], None]:
-    """Return a function that counts a hit of one of `size` new branches, given its index."""
-    if not sys_monitoring.has_atheris():
-        global _extra
-        first, _extra = _extra, _extra + size
-        return lambda index: sys_monitoring.reach(first + index)
-    return atheris_internals.new_branches(size)
+def extra_counters(name: str, size: int) -> Callable[[int], None]:
+    """Return a function that counts a hit of the branch with a given ID.
+
+    `size` branches can be reached before two of them share a counter.
+    """
+    numbers, hit = _new_branches(size)
+    indexes: dict[int, int] = {}
+
+    def count(branch: int) -> None:
+        if (index := indexes.get(branch)) is None:
+            index = indexes[branch] = len(indexes) % size
+            feature_keys.record_foreign(numbers[index], (name, branch))
+        hit(index)
+
+    return count
+
+
+def _new_branches(size: int) -> tuple[list[int], Callable[[int], None]]:
+    """Return the numbers of new branches, and a function that counts one by its index."""
+    if sys_monitoring.has_atheris():
+        numbers = [atheris_internals.reserve_number() for _ in range(size)]
+        return numbers, atheris_internals.branch_reporter(numbers)
+    global _extra
+    first, _extra = _extra, _extra + size
+    places = range(first, first + size)
+    numbers = [sys_monitoring.number_of(sys_monitoring.CUSTOM, place, 0) for place in places]
+    return numbers, lambda index: sys_monitoring.reach(first + index)

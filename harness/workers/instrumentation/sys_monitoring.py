@@ -111,6 +111,17 @@ def marked(code: types.CodeType) -> types.CodeType:
     return code.replace(co_consts=tuple(constants))
 
 
+def first_number(code: types.CodeType) -> int | None:
+    """Return the first branch number of a function, or None if it has no mark."""
+    mark = code.co_consts[-1] if code.co_consts else None
+    return _numbers.get(mark) if type(mark) is str else None
+
+
+def number_of(mark: str, source: int, destination: int) -> int:
+    """Return the number that `follow` gives a branch."""
+    return _numbers[mark] if destination == ENTRY else _numbers[mark] + (source << 20) + destination
+
+
 def watch(code: types.CodeType) -> None:
     """Enable the events of all marked functions in the code. A copy of the code needs its own call.
 

@@ -102,6 +102,10 @@ class TracedCounters:
         """Return the share of batches that are counted, which is several times slower."""
         return 0.2
 
+    def number_at(self, index: int) -> int:
+        """Return the number of the branch with this counter."""
+        return sys_monitoring.number_of(*_branches[index])
+
     def has_any(self) -> bool:
         """Return whether any execution has taken a branch."""
         return bool(_hits)

@@ -27,6 +27,7 @@ from fuzzfarm.harness.workers.instrumentation import (
     branch_counts,
     code_cache,
     exclusions,
+    feature_keys,
     first_calls,
     jit,
     omissions,
@@ -90,6 +91,8 @@ class SubjectModule:
         """The outermost functions that are not excluded, in the order of the code."""
         self.excluded: set[str] = set()
         """The qualified names of the functions that must keep their plain code."""
+        self.digest = 0
+        """A checksum of the source, once the module is instrumented."""
         self._text: bytes | None = None
         self._rewritten: dict[Rewrite, dict[int, types.CodeType]] = {}
 
@@ -104,6 +107,7 @@ class SubjectModule:
         # The text is read now, because the user may edit the file during the run.
         with contextlib.suppress(OSError):
             self._text = pathlib.Path(self.path).read_bytes()
+            self.digest = zlib.crc32(self._text)
         compiled = jit.compiled_functions(self._text or b"", self.plain)
         self.report(compiled, jit.REASON)
         self.excluded = compiled | exclusions.functions_in(self.name)
@@ -170,6 +174,11 @@ class PatchedFunction:
 
     def __repr__(self) -> str:
         return f"<instrumentation of {self.source.name}.{self.plain.co_qualname}>"
+
+    @property
+    def key(self) -> int:
+        """The part of a feature's key that stands for this function."""
+        return feature_keys.function_id(self.source.name, self.plain_codes())
 
     def code_to_import(self) -> types.CodeType:
         """Return the stub, or the instrumented code if that takes no patching."""
@@ -301,6 +310,8 @@ class PatchedFunction:
             code = exclusions.restored(code, self.plain, self.source.excluded)
         if hooks is not None and not sys_monitoring.has_atheris():
             sys_monitoring.watch(code)
+        if hooks is not None:
+            feature_keys.record_constants(self.key, _functions_within(code))
         return code
 
     def _numbering(self) -> Callable[[], int]:
@@ -308,7 +319,7 @@ class PatchedFunction:
         if self.source.has_fixed_numbers:
             place = os.fsencode(f"{self.source.path}:{self._index}")
             return itertools.count(zlib.crc32(place)).__next__
-        return atheris_internals.reserve_number
+        return feature_keys.recording(self.key, atheris_internals.reserve_number)
 
     def _patched(
         self, code: types.CodeType, hooks: Hooks, owner: tuple[Any, ...], reserve: Callable[[], int]

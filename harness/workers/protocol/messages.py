@@ -138,6 +138,10 @@ class Coverage(NamedTuple):
     """Whether stored inputs that earlier runs needed have yet to run."""
     owes_plain_runs: bool = False
     """Whether a test of a suite has not yet had all that plain pytest would give it."""
+    remembered: int = 0
+    """The part of `edges` that only earlier runs have measured. A replay can still refute it."""
+    states: int = 0
+    """The number of states and orders of steps that the job's state machines have had."""
 
 
 class FailureSeen(NamedTuple):

@@ -94,9 +94,11 @@ class Spec:
     verdicts.
     """
     load_s: float = 0.0
-    """The time that the needed inputs in `store` may take before the search begins."""
-    capacity: int = 0
-    """The number of stored test cases that the job has time to replay, or 0 for any number."""
+    """The time that replays of the needed inputs in `store` may take in the whole run."""
+    features: str = ""
+    """The file with the features of the inputs in `store`, or empty if all inputs must run."""
+    code: str = ""
+    """A digest of the code, the packages and the settings on which those features depend."""
     is_changed: bool = False
     """Whether the code has changed since the job's last run, so that failing inputs may pass."""
     plain_mutations: bool = False

@@ -53,9 +53,9 @@ def reserve_number() -> int:
     return number
 
 
-def new_branches(count: int) -> Callable[[int], None]:
-    """Return a function that reports a hit of one of `count` new branches, given its index."""
-    atheris, numbers = sys.modules["atheris"], [reserve_number() for _ in range(count)]
+def branch_reporter(numbers: Sequence[int]) -> Callable[[int], None]:
+    """Return a function that reports a hit of one of these branches, given its index."""
+    atheris = sys.modules["atheris"]
     # Look the hook up on each call, because `on_branch` may replace it later.
     return lambda index: atheris._trace_branch(numbers[index])
 

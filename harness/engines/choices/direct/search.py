@@ -247,7 +247,8 @@ class DirectSearch:
         if known.add(branches, len(result.code)):
             self._replay(result.code, has_failed=True)
             known.fingerprint = self._explorer.fingerprint
-            if self._explorer.passed is not None:
+            # A reused value explains the error if the strategy's function has side effects.
+            if self._explorer.passed is not None and not self._runner.catalog.keeps_values:
                 self.unconfirmed = type(error).__name__
         if known.fingerprint is not None:
             self.on_repeat(known.fingerprint)

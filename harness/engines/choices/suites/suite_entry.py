@@ -46,6 +46,8 @@ class Tested:
     """Whether the test killed an earlier process, which then could not report its test cases."""
     fails_as_expected: bool = False
     """Whether the test has shown a failure that its `xfail` mark tolerates."""
+    has_parents: bool = False
+    """Whether it has measured test cases, whose coverage counts from its first time slice on."""
     waiting: dict[str, list[SharedInput]] = dataclasses.field(default_factory=dict)
     """The stored test cases to run first, by the label of their call."""
     fingerprints: set[str] = dataclasses.field(default_factory=set)
@@ -76,6 +78,8 @@ class Tested:
     @property
     def is_loading(self) -> bool:
         """Whether stored test cases wait for a call that the test still makes."""
+        if self.has_parents and not self.turns:
+            return True
         labels = self.searches if self.turns else self.waiting
         return any(self.waiting.get(label) for label in labels)
 

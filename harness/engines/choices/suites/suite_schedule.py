@@ -1,6 +1,6 @@
 """Decides which test of a suite runs next, for how long, and whether to search or to shrink.
 
-Every test first replays its stored test cases and gets a plain run. Then tests are scheduled as a
+Every test first gets a plain run. Then tests are scheduled as a
 run schedules jobs: by their weights, with a bonus for new coverage. Shrinking takes a bounded share
 of the time throughout.
 """
@@ -35,7 +35,6 @@ MAX_LATE_ATTEMPTS: Final = 12
 class Purpose(enum.Enum):
     """The work in a time slice."""
 
-    LOAD = enum.auto()
     START = enum.auto()
     SEARCH = enum.auto()
     FIRST_SHRINK = enum.auto()
@@ -73,8 +72,6 @@ class Schedule:
         self._tests, self._budget, self._executions = tests, budget, executions
         self._spent_s = dict.fromkeys(Purpose, 0.0)
         self._idle = collections.Counter[str]()
-        self.load_s = 0.0
-        """The time for which stored test cases come before any others."""
 
     @property
     def is_loading(self) -> bool:
@@ -96,11 +93,6 @@ class Schedule:
         preferred = [*self._preferred()]
         if shrinking := self._shrinking(preferred):
             return shrinking
-        if self._spent_s[Purpose.LOAD] < self.load_s and self.is_loading:
-            waiting = (test for test in preferred if test.is_loading or not test.turns)
-            test = min(waiting, key=lambda test: test.turns)
-            return Slice(test, Purpose.LOAD if test.is_loading else Purpose.START)
-        self.load_s = 0.0  # the finds of other workers need no slices of their own
         starting = [test for test in preferred if test.is_starting and self._may_run(test)]
         if starting:
             return Slice(min(starting, key=lambda test: test.turns), Purpose.START)
@@ -111,7 +103,7 @@ class Schedule:
     def seconds(self, planned: Slice) -> float:
         """Return the length of a slice, which leaves time and executions for the other tests."""
         test, count = planned.test, len(self._tests)
-        if planned.purpose in (Purpose.LOAD, Purpose.START):
+        if planned.purpose is Purpose.START:
             limit_s = max(self._first_round_s / count, SHORTEST_S * 2.0 ** min(test.turns, 10))
         else:
             limit_s = 2 * SHORTEST_S * test.weight + test.account.ran_s / 2

@@ -9,13 +9,20 @@ import pathlib
 import random
 import signal
 import traceback
+from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.engines.choices import cases, guidance
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
-from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, CaseSearch, Surroundings, words
+from fuzzfarm.harness.engines.choices.search import (
+    COUNTED_PER_S,
+    CaseSearch,
+    Reach,
+    Surroundings,
+    words,
+)
 from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
@@ -107,7 +114,7 @@ class SuiteEngine:
             context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
         self._reported_s = 0.0
         self._current: CaseSearch | None = None
-        self._reached: dict[CaseSearch, tuple[int, int]] = {}
+        self._reached: dict[CaseSearch, Reach] = {}
         """The branches and features of each search, which take too long to count for all tests."""
         self._watch = Watchdog(
             loaded.check.timeout_s,
@@ -122,11 +129,9 @@ class SuiteEngine:
         spec, share_s = self._spec, math.inf
         if spec.test_files and not self._is_counted:
             share_s = spec.budget_s / len(spec.test_files)
-        schedule = Schedule(
+        return Schedule(
             self._tests, spec.executions, lambda: self._around.executions, share_s, self._quotas
         )
-        schedule.load_s = spec.load_s
-        return schedule
 
     def _on_tick(self) -> None:
         if self._current is not None:
@@ -165,10 +170,7 @@ class SuiteEngine:
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
         objections.report_left_out(self._suite, self._channel)
-        for data in self._shelf.begin():
-            self._sort(SharedInput("", data, needed=True))
-        for item in reversed([*self._shelf.first()]):  # they run from the end
-            self._sort(item)
+        self._load_corpus()
         for test in self._tests:
             self._report_test(test)
         self._report_coverage(INITIAL)
@@ -178,7 +180,7 @@ class SuiteEngine:
                 self._report_test(self._keep(last, ended))
             self._run_slice(chosen)
             for item in self._shelf.portion():
-                self._sort(item)
+                self._sort(item, is_last=item.is_old)
             last = chosen.test
         ended = self._suite.close()
         if last is not None:
@@ -190,6 +192,18 @@ class SuiteEngine:
         if (self._quotas and not self._around.stopping) or all(test.over for test in self._tests):
             self._channel.send(Over())
         os._exit(0)
+
+    @stopwatch.doing(Activity.CORPUS)
+    def _load_corpus(self) -> None:
+        for item in self._shelf.load_parents():
+            if test := self._by_name.get(test_of(item.data) or ""):
+                test.has_parents = True
+            else:
+                self._sort(item)
+        for data in self._shelf.begin():
+            self._sort(SharedInput("", data, needed=True))
+        for item in reversed(self._shelf.everything_due()):  # they run from the end
+            self._sort(item)
 
     @unpatched
     def _stop(self, _number: int, _frame: object) -> None:
@@ -283,17 +297,7 @@ class SuiteEngine:
 
         # A corpus may be large, so only a deterministic run replays it all at once.
         replays_until_s = math.inf if self._around.deterministic else (self._now_s() + until_s) / 2
-        is_load, before = planned.purpose is Purpose.LOAD, search.explorer.executions
-        stored_cases = test.waiting.get(label, [])
-        while stored_cases and goes_on(until_s if is_load else replays_until_s):
-            item = stored_cases.pop()
-            if (choices := choices_of(item.data)) is not None:
-                with stopwatch.doing(Activity.CORPUS):
-                    self._shelf.judge(item, search, added=search.replay(choices))
-        self._report_coverage(IMPORTED)
-        if is_load and search.explorer.executions > before:
-            self._suite.patches.undo()
-            return True
+        self._replay_stored(search, test.waiting.get(label, []), lambda: goes_on(replays_until_s))
         weight = test.weight
         strategies.run_batch(goes_on)  # once a call is set up, it runs however short the time is
         while not is_start and goes_on() and test.weight == weight:
@@ -303,6 +307,20 @@ class SuiteEngine:
         self._suite.patches.undo()
         self._report_coverage(SEARCH)
         return has_work
+
+    def _replay_stored(
+        self, search: CaseSearch, waiting: list[SharedInput], goes_on: Callable[[], bool]
+    ) -> None:
+        """Run and remove the waiting test cases for which there is time, from the end."""
+        for index in reversed(range(len(waiting))):
+            if not goes_on():
+                break
+            if self._shelf.may_replay(waiting[index]):
+                item = waiting.pop(index)
+                if (choices := choices_of(item.data)) is not None:
+                    with self._shelf.replaying(item):
+                        self._shelf.judge(item, search, added=search.replay(choices))
+        self._report_coverage(IMPORTED)
 
     def _settle_first_run(self, test: Tested, strategies: Strategies, case: SuiteCase) -> None:
         """Go on while pytest seems about to fail a test, so that a small budget cannot hide it."""
@@ -324,6 +342,8 @@ class SuiteEngine:
             case, self._around, self._rng, name, lambda choices: name + choices, database.save
         )
 
+        self._shelf.connect(search, name)
+
         def keep(data: ConjectureData) -> None:
             self._suite.patches.undo()  # a new branch of the test may have left one
             self._shelf.offer(name + cases.stored(data), search)
@@ -333,17 +353,20 @@ class SuiteEngine:
         if not (self._is_counted or objections.must_fail(self._suite, test.name)):
             is_brief = case.rules or test.waiting.get(label)
             test.strategies[label].alone_s = BRIEF_FIRST_RUN_S if is_brief else FIRST_RUN_S
+            if search.explorer.stored:
+                test.strategies[label].alone_s = 0.0
         # A deterministic run must not depend on earlier runs.
         for choices in () if self._around.deterministic else database.saved():
             with stopwatch.doing(Activity.OPEN_CRASHES):
                 search.replay(choices)
 
-    def _sort(self, item: SharedInput) -> None:
+    def _sort(self, item: SharedInput, *, is_last: bool = False) -> None:
         """Queue a stored test case for the next time slices of its test."""
         name = test_of(item.data) or ""
         test = self._by_name.get(name)
         if test is not None:
-            test.waiting.setdefault(label_of(item.data), []).append(item)
+            waiting = test.waiting.setdefault(label_of(item.data), [])
+            waiting.insert(0 if is_last else len(waiting), item)
             if self._quotas is not None:
                 self._quotas.add_stored(test.name)
         elif item.needed and item.name and suite_order.was_deleted(name):
@@ -366,9 +389,13 @@ class SuiteEngine:
 
     def _report_coverage(self, origin: str) -> None:
         if self._current is not None:
-            pool = self._current.explorer.pool
-            self._reached[self._current] = (pool.branches, pool.features)
-        edges, features = (sum(it[part] for it in self._reached.values()) for part in (0, 1))
-        is_loading = self._shelf.is_loading or self._schedule.is_loading
-        executions, is_starting = self._around.executions, self._schedule.is_starting
-        self._channel.send(Coverage(edges, features, origin, executions, is_loading, is_starting))
+            self._reached[self._current] = self._current.reach()
+        total = Reach(*map(sum, zip(*self._reached.values(), strict=True)))
+        coverage = Coverage(
+            origin=origin,
+            executions=self._around.executions,
+            is_loading=self._shelf.is_loading or self._schedule.is_loading,
+            owes_plain_runs=self._schedule.is_starting,
+            **total._asdict(),
+        )
+        self._channel.send(coverage)

@@ -135,7 +135,7 @@ class SuiteWorker:
         process.begin()
         objections.report_left_out(self._suite, self._channel)
         self._sort(self._shelf.begin())
-        self._sort(item.data for item in self._shelf.first())
+        self._sort(item.data for item in self._shelf.everything_due())
         for test in self._tests.values():
             self._report(test)
         last, chosen = None, self._next(None)

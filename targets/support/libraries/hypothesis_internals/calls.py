@@ -11,6 +11,7 @@ from typing import Any, Final, NoReturn, Protocol
 from hypothesis import control, core
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisWarning, StopTest
+from hypothesis.internal.conjecture.engine import BUFFER_SIZE
 
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
@@ -19,7 +20,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
 )
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes
 
-MAX_BYTES: Final = 8192
+MAX_BYTES: Final = BUFFER_SIZE
 """The size of the serialized choices beyond which Hypothesis discards a test case."""
 Constraints = dict[str, Any]
 

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from hypothesis import stateful
 from hypothesis import strategies as st
+from hypothesis.internal.conjecture.engine import BUFFER_SIZE
 
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import closure_of
 from fuzzfarm.targets.support.stored_choices import choices_to_bytes
@@ -16,7 +17,7 @@ GO_ON: Final = choices_to_bytes([False])
 STOP: Final = choices_to_bytes([True])
 ENABLE_ALL: Final = choices_to_bytes([0])
 """The choice before the first rule with which Hypothesis switches no rule off."""
-MAX_BYTES: Final = 6553
+MAX_BYTES: Final = int(0.8 * BUFFER_SIZE)
 """The size of a test case beyond which Hypothesis begins no further step."""
 
 
