@@ -29,12 +29,15 @@ class Series:
     selections: tuple[str, ...]
     seconds: float
     folder: pathlib.Path
+    change: str | None = None
+    """A shell command that changes the code between two nights."""
 
     def nights(self, count: int, seed: int) -> Iterator[Night]:
         """Run the nights. Raise FarmError if a command is rejected."""
         remote = str(self.folder / "remote")
         for number in range(count):
             if number:
+                self._change_code()
                 self._command(number, "triage", "import", str(self._home(number - 1)))
                 self._command(number, "fuzz", "corpus", "pull", remote)
             options = ("--seconds", f"{self.seconds:g}", "--seed", str(seed + number))
@@ -43,6 +46,13 @@ class Series:
             )
             self._command(number, "fuzz", "corpus", "push", remote)
             yield [json.loads(line) for line in output.splitlines()]
+
+    def _change_code(self) -> None:
+        if self.change is None:
+            return
+        done = subprocess.run(["sh", "-c", self.change], check=False, timeout=SPARE_S)
+        if done.returncode:
+            raise FarmError(f"--change: the command exited with {done.returncode}; fix it")
 
     def _home(self, number: int) -> pathlib.Path:
         return self.folder / f"night-{number + 1}"
