@@ -165,6 +165,8 @@ class Capabilities(NamedTuple):
     It then sends `Ended` with its exit code. For a line of JSON with further `inputs` on its stdin,
     it either sends `Begun` and runs them, or exits.
     """
+    replays_open_crashes: bool = False
+    """Whether a worker starts with `Spec.open_crashes`, and reports their failures."""
     learns_from_tests: bool = False
     """Whether the project's tests are recorded before a worker starts."""
     tests_project: bool = False

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
-from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.crashes import pending
+from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.timing.activities import Activity
@@ -33,11 +34,9 @@ Each further round is due after four times as long.
 class Collector:
     """The rounds of a run in which spectra are measured. The last one ends with the budget."""
 
-    def __init__(
-        self, home: Home, folder: pathlib.Path, slots: Slots, found: Mapping[str, Job]
-    ) -> None:
-        """Prepare the rounds. `found` has the job of each crash so far, and keeps growing."""
-        self._home, self._folder, self._slots, self._found = home, folder, slots, found
+    def __init__(self, home: Home, folder: pathlib.Path, slots: Slots, findings: Findings) -> None:
+        self._home, self._folder, self._slots, self._found = home, folder, slots, findings.jobs
+        self._established = findings.earlier.recurrences.established
         self._last_s = min(SHARE * slots.budget_s, MOST_S)
         """The length of the last round, or 0 once that has begun."""
         self._due_s = FIRST_S
@@ -87,9 +86,12 @@ class Collector:
         cases = [
             CrashToMeasure(crash, self._job_of(crash, job))
             for crash, job in stored
-            if isinstance(crash, Crash)
+            if isinstance(crash, Crash) and not self._was_traced(crash)
         ]
         self._waiting, self._end_s = batches(self._home, cases), end_s
+
+    def _was_traced(self, crash: Crash) -> bool:
+        return crash.id in self._established and traces.load(self._home, crash) is not None
 
     def _job_of(self, crash: Crash, first: Job) -> Job:
         """Return the job whose check the stored input is for, as several may find one crash."""

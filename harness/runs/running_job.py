@@ -76,6 +76,7 @@ class RunningJob:
     history: JobHistory | None = None
     load_s = 0.0
     """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
+    _open_crashes: tuple[str, ...] = ()
 
     def __init__(
         self,
@@ -125,6 +126,7 @@ class RunningJob:
         self._fatal: tuple[str, ...] = ()
         self._hung: tuple[str, ...] = ()
         self._known_hangs: tuple[str, ...] = ()
+        self._established: dict[str, list[str]] = {}
         self._died: tuple[int, int] | None = None
         """The exit code and PID of a crashed fork, while the worker waits to be restarted."""
         self._apart = False
@@ -172,6 +174,8 @@ class RunningJob:
         has_store = mode.grows_corpus
         history = self.history if self.load_s else None
         is_changed = self.history is not None and self.history.change is not ChangeNearness.NONE
+        if not self.started:
+            self._learn_of_open_crashes()
         spec = dataclasses.replace(
             job.spec(self._folder / str(self.restarts + 1)),
             seed=self._next_seed(),
@@ -191,6 +195,8 @@ class RunningJob:
             hung_inputs=self._hung,
             known_hangs=self._known_hangs,
             known_failures=self._known_failures(),
+            open_crashes=self._open_crashes if self.start_s is None else (),
+            established=self._established,
             budget_s=self._options.budget_s,
             measure=job.lane == 1,
             executions=self._executions_left(),
@@ -206,6 +212,18 @@ class RunningJob:
         self._requested_s, self._continues = time.monotonic(), False
         begin = fork_servers.begin(job, spec.test_files)
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
+
+    def _learn_of_open_crashes(self) -> None:
+        if not (self.job.home and any(Home(self.job.home).crashes.glob("crash-*"))):
+            return
+        # Importing the crash store earlier would delay the workers of a run without crashes.
+        from fuzzfarm.harness.runs.confirmation.open_crashes import briefing_for
+
+        briefing = briefing_for(Home(self.job.home), self.job, self._options)
+        self._open_crashes = tuple(briefing.open_crashes) if self.job.lane == 1 else ()
+        self._established = briefing.established
+        self._known_hangs = tuple(briefing.known_hangs)
+        self._fatal = tuple(briefing.fatal_inputs[:FATAL_INPUTS])
 
     def _known_failures(self) -> tuple[str, ...]:
         capabilities, home = self.job.engine.capabilities, self.job.home
@@ -253,6 +271,7 @@ class RunningJob:
                 "hung_inputs": self._hung,
                 "known_hangs": self._known_hangs,
                 "inputs": [],
+                "open_crashes": [],
                 "load_s": 0.0,
                 "is_changed": False,
                 "executions": self._executions_left(),

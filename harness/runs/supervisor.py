@@ -107,7 +107,7 @@ class Supervisor:
         self._searches = Searches(slots, self._findings, options.run)
         self._sharing = TimeSharing(slots, self._searches, options)
         self._plateaus = Plateaus(slots, options.plateau_s, self._findings.crashes_of)
-        self._collector = Collector(home, self._scratch, slots, self._findings.jobs)
+        self._collector = Collector(home, self._scratch, slots, self._findings)
         self._omissions = Omissions()
         self._fallback = InstrumentationFallback(
             slots, self._trials, self._findings, self._omissions
@@ -363,6 +363,8 @@ class Supervisor:
         if self._mode.grows_corpus:
             yield from self._envelopes(self._corpus_updates.adopt(is_last=True))
         yield from self._confirm_postponed()
+        self._findings.earlier.recurrences.take_back()
+        yield from self._envelopes(self._findings.judge([]))
         self._findings.witnesses.store(is_urgent=True)
         self._trials.hurry(self._options.parallel)
         while self._trials.pending or repeating:

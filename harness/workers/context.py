@@ -36,4 +36,6 @@ class WorkerContext:
         recorder = FailureRecorder(self.channel, self.folder, self.loaded.own, recent, self.leaks)
         recorder.further.is_thorough = self.spec.deterministic
         recorder.examples = ConvincingExamples(assessor(self.loaded, self.spec.check))
+        recorder.established = self.spec.established
+        recorder.stored_examples = {*map(bytes.fromhex, self.spec.open_crashes)}
         return recorder

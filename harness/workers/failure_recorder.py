@@ -10,7 +10,7 @@ import json
 import math
 import pathlib
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause
@@ -93,6 +93,10 @@ class FailureRecorder:
         """A function that returns the values of a test case that has just failed."""
         self.examples = ConvincingExamples(lambda _error, _data: None)
         self.further = FurtherInputs(is_thorough=False)
+        self.established: Container[str] = ()
+        """The fingerprints that earlier runs have confirmed and shrunk on this code."""
+        self.stored_examples: set[bytes] = set()
+        """The examples of open crashes, of which the supervisor awaits the first failure."""
         self.takes_smaller = True
         """Whether a smaller input of a known failure is reported."""
         self.counts: dict[str, int] = {}
@@ -168,6 +172,9 @@ class FailureRecorder:
         is_sample = servers.is_failure(error) and self._variety.admits(
             key, servers.failure_of(error), data
         )
+        if self.stored_examples and data in self.stored_examples:
+            self.stored_examples.remove(data)
+            is_sample = True
         if (
             known in self._smallest
             and not is_sample
@@ -273,6 +280,7 @@ class FailureRecorder:
             return False
         takes_any = self._reports[fingerprint] <= IMPROVEMENTS
         is_smaller = is_worth_it(size, self._smallest[fingerprint], takes_any)
+        is_smaller &= fingerprint not in self.established
         return self.examples.is_better(fingerprint, error, data, is_smaller=is_smaller)
 
     @stopwatch.doing(Activity.CONFIRMING)
@@ -292,7 +300,7 @@ class FailureRecorder:
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
         if self._writes:
             path.with_suffix(WRITES).write_bytes(input_sequences.joined([*self._writes]))
-        if values := self.values_of(error, data):
+        if fingerprint not in self.established and (values := self.values_of(error, data)):
             path.with_suffix(VALUES).write_text(json.dumps(dataclasses.asdict(values)), "ascii")
         self._channel.send(FailureSeen(fingerprint, to_record(failure), str(path)))
 

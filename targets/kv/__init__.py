@@ -160,5 +160,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer=f"{ME}.explaining.explainer:EXPLAINER",
+    explainer=f"{ME}.explaining.assessing:EXPLAINER",
 )

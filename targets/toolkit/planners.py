@@ -31,6 +31,8 @@ class PlanOutcome(NamedTuple):
 
     A server reports all of them as bytes.
     """
+    is_established: bool = False
+    """Whether an earlier run has shrunk the failure on this code."""
 
 
 class Planner(Protocol):

@@ -21,7 +21,7 @@ ENGINE = Engine(
     measure=python_program("fuzzfarm.harness.engines.atheris.measure"),
     digest=subject_digest,
     not_coverable=outside_python,
-    capabilities=Capabilities(defers_seeds=True),
+    capabilities=Capabilities(defers_seeds=True, replays_open_crashes=True),
     is_python=True,
     forking=Forking(WORKER),
     not_exportable="",

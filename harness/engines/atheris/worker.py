@@ -164,6 +164,9 @@ class AtherisWorker:
         seeds = files_in(spec.seeds if self._intake else (*spec.seeds, spec.corpus))
         scheduler = Scheduler(self._strategies(seeds))
         self._start()
+        with stopwatch.doing(Activity.OPEN_CRASHES):
+            for example in spec.open_crashes:
+                self._search.take(bytes.fromhex(example))
         with stopwatch.doing(Activity.CORPUS):
             free = self._run_first(seeds)
         self._send_coverage(INITIAL)

@@ -53,7 +53,9 @@ ENGINE = Engine(
     not_coverable=outside_python,
     inputs=InputFormat("choices", allows_empty=False),
     reproducer=reproducer.of_check,
-    capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
+    capabilities=Capabilities(
+        execution_cost=COST, shrinks_failures=True, replays_open_crashes=True
+    ),
     is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
@@ -85,7 +87,11 @@ PYTEST = Engine(
     inputs=InputFormat("choices", _test_name, allows_empty=False),
     reproducer=reproducer.of_suite,
     capabilities=Capabilities(
-        tests_project=True, execution_cost=COST, shrinks_failures=True, stop_s=TEAR_DOWN_S
+        tests_project=True,
+        execution_cost=COST,
+        shrinks_failures=True,
+        replays_open_crashes=True,
+        stop_s=TEAR_DOWN_S,
     ),
     is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_suite"),

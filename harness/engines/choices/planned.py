@@ -51,7 +51,8 @@ class Planned:
         around.recorder.takes_smaller = may_replace
         is_new = self._explorer.replay(choices) is not None
         failure = around.recorder.latest if self._explorer.failed else None
-        self._observe(PlanOutcome(data, is_new, failure, self._operands))
+        is_established = failure in around.context.spec.established
+        self._observe(PlanOutcome(data, is_new, failure, self._operands, is_established))
         return is_new
 
     def _observe(self, outcome: PlanOutcome) -> None:

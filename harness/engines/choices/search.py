@@ -37,6 +37,7 @@ from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.harness.workers.protocol.messages import InternalError
+from fuzzfarm.targets.frontends.pytest.stored import test_of
 from fuzzfarm.targets.support.hypothesis_setup import pass_over_own_modules
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
@@ -321,11 +322,14 @@ class CaseSearch:
             if self._name and not is_new:  # another test has this failure too
                 recorder.keep_example(error, self._form(encoded))
             is_known = fingerprint in around.known_failures
-            if is_studied or not is_known:
+            analysed = around.context.spec.established.get(fingerprint, ())
+            if (is_studied or not is_known) and (test_of(self._name) or "") not in analysed:
                 study = self._study if is_studied else None
                 self._failures[fingerprint] = FailureExamples(
                     fingerprint, data.choices, self._tools, study
                 )
+                # An earlier run has had the first attempt, which comes before other work.
+                self._failures[fingerprint].attempts = int(is_known)
         if fingerprint in self._failures:
             self._failures[fingerprint].offer(Shrunk(data.choices, self._form(encoded), error))
         return fingerprint

@@ -155,6 +155,9 @@ class ChoicesWorker:
             with stopwatch.doing(Activity.CORPUS):
                 shelf.load_parents()
                 shelf.connect(search)
+        with stopwatch.doing(Activity.OPEN_CRASHES):
+            for example in self._spec.open_crashes:
+                self._replay(bytes.fromhex(example))
         with stopwatch.doing(Activity.CORPUS):
             for data in shelf.begin():
                 self._replay(data)

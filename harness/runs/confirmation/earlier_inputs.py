@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Collection, Iterator, Sequence
 
@@ -13,7 +14,8 @@ from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.runs.confirmation import rechecks
+from fuzzfarm.harness.runs.confirmation import open_crashes, rechecks
+from fuzzfarm.harness.runs.confirmation.recurrences import Recurrences
 from fuzzfarm.harness.runs.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.confirmation.stored_crashes import StoredCrashes
 from fuzzfarm.harness.support.home import Home
@@ -36,6 +38,7 @@ class EarlierInputs:
         self._passed: dict[tuple[str, str], Job] = {}
         """The crashes whose acceptance may have become needless, by ID and package."""
         self.stored = StoredCrashes(home, trials)
+        self.recurrences = Recurrences(trials)
         self.kept: dict[str, tuple[str, ...]] = {}
         """The names of each selection's regression inputs."""
         self.fixed: list[str] = []
@@ -56,10 +59,19 @@ class EarlierInputs:
         postponed, owed = rechecks.postponed(due, job, options), []
         for crash in due:
             reason = "the run ended before it had a verdict: give the run more time"
+            is_expected = crash.is_open and open_crashes.builds_on_store(job, options)
+            is_established = is_expected and self.recurrences.expect(job, crash)
             if kept.get(crash.id) == crash.data and not crash.other_cases:
                 self._due[job.name, crash.id] = crash
             elif crash.id in postponed:
                 reason = "its replay is too slow for this run; `triage verify` checks it"
+                if is_expected:
+                    self.recurrences.postpone(job, crash, self.stored.queue)
+            elif is_established and open_crashes.is_for_worker(crash, job, options):
+                delegate = functools.partial(self.recurrences.delegate, crash)
+                self.stored.queue_one(job, crash, delegate)
+            elif is_established:
+                self.stored.queue_one(job, crash, self._trials.add)
             else:
                 self.stored.queue(job, crash)
             if crash.is_open:
@@ -69,6 +81,7 @@ class EarlierInputs:
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Yield what a verdict shows about a regression input or a stored crash."""
         suspect = verdict.suspect
+        self.recurrences.judge(verdict)
         if suspect.stored:
             yield from self.stored.judge(verdict)
         elif suspect.regression in self.kept.get(suspect.job.selected.name, ()):

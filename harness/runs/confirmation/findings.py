@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -75,7 +76,11 @@ class Findings:
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
         self.earlier = EarlierInputs(home, trials)
-        self.witnesses = WitnessCollection(home, trials, self._known)
+        self.witnesses = WitnessCollection(
+            home, trials, self._known, self.earlier.recurrences.established
+        )
+        self._early_counts = collections.Counter[tuple[str, str]]()
+        """The occurrences of open crashes whose replays have no verdict yet."""
         self.smallest: dict[str, FailedInput] = {}
         """The smallest input of each crash that has failed in a replay of this run."""
         self._is_gate = False
@@ -117,6 +122,10 @@ class Findings:
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
+        retry = functools.partial(self.suspect, job, fingerprint, failure, data, recent)
+        if self.earlier.recurrences.absorbs(job, fingerprint, failure, data, retry):
+            self._early_counts.setdefault(key, 0)
+            return
         if self.trusts_store and key not in self._known:
             self._trust(job, fingerprint, failure)
         size = doubts.size(data)
@@ -275,6 +284,8 @@ class Findings:
             known = self._known.get((job.selected.name, fingerprint))
             if known is not None:
                 known.unrecorded += number
+            elif (job.selected.name, fingerprint) in self._early_counts:
+                self._early_counts[job.selected.name, fingerprint] += number
 
     def crashes_of(self, job: Job) -> int:
         """Return the number of distinct crashes that the job has found so far."""
@@ -314,7 +325,7 @@ class Findings:
         """
         while self._unreported:
             yield self._unreported.pop(0)
-        for verdict in verdicts:
+        for verdict in (*self.earlier.recurrences.take_verdicts(), *verdicts):
             suspect = verdict.suspect
             if suspect.regression == ReplayPurpose.WITNESS:
                 self.witnesses.judge(verdict)
@@ -328,6 +339,7 @@ class Findings:
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
             known = self._known.setdefault(key, Known(doubts.size(suspect.data)))
+            known.unrecorded += self._early_counts.pop(key, 0)
             event = self._store(verdict, known)
             if event is not None:
                 yield suspect.job, event

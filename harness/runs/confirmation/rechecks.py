@@ -112,6 +112,13 @@ def confirmed(home: Home, job: Job, crash: str) -> Crash | None:
     return known if trials and all(trial.failed for trial in trials) else None
 
 
+def has_failed_on(crash: Crash, job: Job) -> bool:
+    """Return whether the latest verdict on a crash is a failure on today's code."""
+    trials = [trial for trial in crash.trials.values() if _is_of(trial, job)]
+    is_current = _was_replayed(crash, job) and crash.gap is None and not is_outdated(crash)
+    return is_current and all(trial.failed for trial in trials)
+
+
 def _was_replayed(crash: Crash, job: Job) -> bool:
     """Return whether the latest replay ran this code. An earlier one no longer sets the state."""
     trials = [

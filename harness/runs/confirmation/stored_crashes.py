@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import pending
@@ -37,6 +37,8 @@ class _Recheck:
     """The record from before the run."""
     inputs: list[bytes]
     verdicts: list[Verdict] = dataclasses.field(default_factory=list)
+    spared: list[bytes] = dataclasses.field(default_factory=list)
+    """The inputs that are replayed only if the first one no longer shows the crash."""
 
 
 class StoredCrashes:
@@ -60,11 +62,21 @@ class StoredCrashes:
                     Suspect(job, line, UNSEEN, data, ReplayPurpose.RETURNING, can_wait=True)
                 )
 
+    def queue_one(self, job: Job, crash: Crash, submit: Callable[[Suspect], None]) -> None:
+        """Pass one input of a crash that is expected to fail to `submit`."""
+        first, *others = rechecks.inputs_for(crash, job)
+        self._rechecks[job.name, crash.id] = _Recheck(crash, [first], spared=others)
+        submit(Suspect(job, "", UNSEEN, first, crash.id, stored=True))
+
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Note a verdict, and yield the evidence once all inputs of its crash have one."""
         job, name = verdict.suspect.job, verdict.suspect.regression
         recheck = self._rechecks[job.name, name]
         recheck.verdicts.append(verdict)
+        if not verdict.failed or verdict.fingerprint != recheck.crash.fingerprint:
+            while recheck.spared:
+                recheck.inputs.append(recheck.spared.pop(0))
+                self._trials.add(dataclasses.replace(verdict.suspect, data=recheck.inputs[-1]))
         if len(recheck.verdicts) < len(recheck.inputs):
             return
         stored = pending.known(self._home, (name,))

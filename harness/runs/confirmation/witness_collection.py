@@ -6,7 +6,7 @@ import collections
 import contextlib
 import dataclasses
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes import pending, stored_meanings, witnesses
@@ -52,7 +52,10 @@ class Offers:
 class WitnessCollection:
     """The further inputs of one run. `known` is the run's growing table of failures."""
 
-    def __init__(self, home: Home, trials: Trials, known: Mapping[Key, Known]) -> None:
+    def __init__(
+        self, home: Home, trials: Trials, known: Mapping[Key, Known], established: Container[str]
+    ) -> None:
+        self._established = established
         self._home, self._trials, self._known = home, trials, known
         self._stored_s = 0.0
         self.offers: dict[Key, Offers] = {}
@@ -90,6 +93,8 @@ class WitnessCollection:
         # A gate finds dozens of possible bugs, and discards them at its next start.
         if not has_values or (self._trials.is_deterministic and doubts.of(crash.data)):
             self._add(crash.id, chosen)
+            return
+        if crash.id in self._established:  # it has witnesses from this code already
             return
         for witness in chosen:
             suspect = Suspect(

@@ -81,6 +81,10 @@ class Spec:
     timeout."""
     known_failures: tuple[str, ...] = ()
     """The fingerprints of stored crashes, which a worker need not shrink again."""
+    open_crashes: tuple[str, ...] = ()
+    """The examples of open crashes in hexadecimal, which the worker runs first."""
+    established: dict[str, list[str]] = dataclasses.field(default_factory=dict, hash=False)
+    """The fingerprints that were confirmed on this code, each with its analysed tests."""
     id_scope: tuple[str, str] = ("", "")
     """The target and the package on which the IDs of the job's crashes depend."""
     budget_s: float = 0.0

@@ -20,7 +20,7 @@ from fuzzfarm.targets.kv.explaining.reducing import fails_alike, reduced
 from fuzzfarm.targets.kv.explaining.writing import Writer
 from fuzzfarm.targets.kv.interface import LISTINGS
 from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
-from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _CALLS: Final = {
@@ -42,11 +42,6 @@ _CALLS: Final = {
     "reopen_unclosed": "a store that was reopened without being closed",
 }
 _LONGEST_PLAIN: Final = 8
-
-
-def assess(failed: FailedCase) -> Assessment | None:
-    """Return the assessment for the user's store, which gets only valid calls."""
-    return Assessment() if isinstance(failed.subject, OwnStore) else None
 
 
 def explain(failed: FailedCase) -> Explanation | None:
@@ -111,6 +106,3 @@ def _kind_of(value: str) -> str:
     if len(value) > PLAIN_SIZE or (len(value) > _LONGEST_PLAIN and value.isalpha()):
         return "a long value"
     return "" if value in VALUES else "an unusual value"
-
-
-EXPLAINER: Final = Explainer(assess, explain)

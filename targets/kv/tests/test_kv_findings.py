@@ -5,7 +5,7 @@ import time
 import pytest
 
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.targets.kv.explaining.explainer import assess
+from fuzzfarm.targets.kv.explaining.assessing import assess
 from fuzzfarm.targets.kv.tests import clocks
 from fuzzfarm.targets.kv.tests import test_kv_own_code as stores
 from fuzzfarm.targets.tests import findings, machine_findings

@@ -112,6 +112,7 @@ class SuiteEngine:
         self._schedule = self._new_schedule()
         if context.leaks is not None:
             context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
+        self._open_crashes = [*map(bytes.fromhex, spec.open_crashes)]
         self._reported_s = 0.0
         self._current: CaseSearch | None = None
         self._reached: dict[CaseSearch, Reach] = {}
@@ -336,7 +337,7 @@ class SuiteEngine:
             strategies.run_batch(goes_on)
 
     def _begin(self, test: Tested, label: str, case: SuiteCase) -> None:
-        """Create the search of a call, and replay the failures that plain pytest would replay."""
+        """Create the search of a call, and replay its open crashes and its example database."""
         name, database = stored(test.name, b"", label), ExampleDatabase(case.state)
         search = test.searches[label] = CaseSearch(
             case, self._around, self._rng, name, lambda choices: name + choices, database.save
@@ -356,9 +357,12 @@ class SuiteEngine:
             if search.explorer.stored:
                 test.strategies[label].alone_s = 0.0
         # A deterministic run must not depend on earlier runs.
-        for choices in () if self._around.deterministic else database.saved():
-            with stopwatch.doing(Activity.OPEN_CRASHES):
-                search.replay(choices)
+        failing = [] if self._around.deterministic else database.saved()
+        examples = [data for data in self._open_crashes if data.startswith(name)]
+        with stopwatch.doing(Activity.OPEN_CRASHES):
+            for choices in dict.fromkeys([*map(choices_of, examples), *failing]):
+                if choices is not None:
+                    search.replay(choices)
 
     def _sort(self, item: SharedInput, *, is_last: bool = False) -> None:
         """Queue a stored test case for the next time slices of its test."""

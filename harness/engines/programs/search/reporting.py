@@ -77,6 +77,8 @@ class Reporter:
         key = failure_key(self._runner, error)
         seen = self._seen[key]
         seen.count += 1
+        if seen.count == 1 and self._is_established(error):
+            seen.reported = (Rank.LIKELY, 0)
         is_skipped = seen.count > FREQUENT and seen.count % SAMPLED
         recorder = self.recorder if seen.reported != WORST else None
         if recorder and (recorder.further.is_thorough or not is_skipped):
@@ -120,6 +122,17 @@ class Reporter:
         if rank is Rank.REJECTED or (rank > seen.reported[0] and isinstance(error, MISTAKES)):
             return None
         return self._stored(failure.program, failure.verdict)
+
+    def _is_established(self, error: BaseException) -> bool:
+        """Return whether an earlier run has shrunk this error, and ranked it as a likely bug."""
+        recorder = self.recorder
+        if recorder is None or not recorder.established or isinstance(error, Violation):
+            return False
+        if recorder.fingerprint_of(error) not in recorder.established:
+            return False
+        if step := self._runner.current():
+            self._knowledge.of(step).is_reached = True
+        return True
 
     def _has_time(self) -> bool:
         return self._shrinking.left_s(SHRINK_SHARE) > 0

@@ -144,7 +144,7 @@ class Planner:
             return
         self._study(run)
         if outcome.failure is not None:
-            self._after_failure(run, outcome.failure)
+            self._after_failure(run, outcome.failure, is_established=outcome.is_established)
             return
         if outcome.is_new and run.history:
             self._keep(run)
@@ -194,11 +194,13 @@ class Planner:
         if any(writes):
             self._waiting.append(self._stages.go_on(state))
 
-    def _after_failure(self, run: Run, failure: str) -> None:
+    def _after_failure(self, run: Run, failure: str, *, is_established: bool) -> None:
         """Shrink a new failure. A later occurrence may be simpler, so some get a second look."""
         self._failures[failure] += 1
         if len(run.history) < len(run.steps):
             self._stages.failures[run.steps[len(run.history)].operation] += 1
+        if is_established:
+            return
         if self._failures[failure] in (1, 8, 64) and not self._api.stalled & {
             it.operation for it in run.steps
         }:
