@@ -12,6 +12,7 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, recent_inputs
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.messages import InternalError, Over, Progress
+from fuzzfarm.harness.workers.timing.activities import stopwatch
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -52,6 +53,7 @@ class Executions:
     def begin(self) -> None:
         """Start the watchdog, apply the memory limit, and report that the worker is ready."""
         self._watch.start()
+        stopwatch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
@@ -91,6 +93,7 @@ class Executions:
                 note=remarks.describe(),
                 untested=remarks.untested_counts(),
                 scenario=self.scenario,
+                activities=stopwatch.totals(),
             )
         )
 

@@ -68,13 +68,14 @@ def test_the_plan_of_the_action_uses_the_saved_histories(budgets, tmp_path):
 
 
 def test_the_figures_of_two_nights():
-    def event(kind, job, edges, active_s):
-        return {"event": kind, "job": job, "edges": edges, "active_s": active_s}
+    def end(job, edges):
+        effort = {"executions": 5, "activities": [{"name": "search", "spent_s": 2}]}
+        return {"event": "JobFinished", "job": job, "edges": edges, **effort}
 
-    first = [event("JobFinished", "a", 10, 5), event("JobFinished", "b", 10, 5)]
-    second = [event("Progress", "a", 10, 1), event("JobFinished", "a", 15, 8)]
-    second += [event("JobFinished", "b", 9, 1), event("JobFinished", "b#2", 3, 1)]
-    assert figures_of([first, second]) == Figures(25, 0, saturated_share=0.2, regain_share=0.3)
+    first = [end("a", 10), end("b", 10), *({"event": "CrashFound", "crash": one} for one in "xyz")]
+    second = [end("a", 15), end("b", 9), end("b#2", 3), {"event": "RunFinished", "wall_s": 8}]
+    second.append({"event": "CrashesGrouped", "crashes": ["x", "y"]})
+    assert figures_of([first, second]) == Figures(25, 3, 2, 15, 8, {"search": 6})
 
 
 @pytest.mark.integration

@@ -65,8 +65,7 @@ class EarlierInputs:
                 self._due[job.name, crash.id] = crash
             elif crash.id in postponed:
                 reason = "its replay is too slow for this run; `triage verify` checks it"
-                if is_expected:
-                    self.recurrences.postpone(job, crash, self.stored.queue)
+                self.recurrences.postpone(job, crash)
             elif is_established and open_crashes.is_for_worker(crash, job, options):
                 delegate = functools.partial(self.recurrences.delegate, crash)
                 self.stored.queue_one(job, crash, delegate)

@@ -116,7 +116,7 @@ def has_failed_on(crash: Crash, job: Job) -> bool:
     """Return whether the latest verdict on a crash is a failure on today's code."""
     trials = [trial for trial in crash.trials.values() if _is_of(trial, job)]
     is_current = _was_replayed(crash, job) and crash.gap is None and not is_outdated(crash)
-    return is_current and all(trial.failed for trial in trials)
+    return is_current and max(trials, key=lambda trial: trial.time_s).failed > 0
 
 
 def _was_replayed(crash: Crash, job: Job) -> bool:

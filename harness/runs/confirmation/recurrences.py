@@ -18,8 +18,8 @@ class _Expected:
     is_established: bool
     delegated: Suspect | None = None
     """The replay of the example, for as long as it is left to a worker."""
-    postponed: Callable[[Job, Crash], None] | None = None
-    """A function that queues a slow replay, which happens only if the search meets the crash."""
+    is_postponed: bool = False
+    """Whether its replay is too slow for this run, and no occurrence has been stored yet."""
     held: Callable[[], None] | None = None
     """A function that submits an occurrence again, in case the stored input has stopped failing."""
 
@@ -49,9 +49,13 @@ class Recurrences:
         """Let a worker's execution of an example stand for its replay in a clean process."""
         self._expected[replay.job.selected.name, crash.fingerprint].delegated = replay
 
-    def postpone(self, job: Job, crash: Crash, queue: Callable[[Job, Crash], None]) -> None:
-        """Call `queue` for a crash only once it has occurred."""
-        self._expected[job.selected.name, crash.fingerprint].postponed = queue
+    def postpone(self, job: Job, crash: Crash) -> None:
+        """Record that the run does not replay a crash after all."""
+        key = (job.selected.name, crash.fingerprint)
+        if crash.id in self.established and key in self._expected:
+            self._expected[key].is_postponed = True
+        else:
+            self._expected.pop(key, None)
 
     def absorbs(
         self, job: Job, fingerprint: str, failure: Failure, data: bytes, retry: Callable[[], None]
@@ -69,9 +73,10 @@ class Recurrences:
         if not (is_example or is_repeat):
             return False
         expected.held = retry
-        if expected.postponed is not None:
-            expected.postponed(job, crash)
-            expected.postponed = None
+        if expected.is_postponed:  # a verdict without attempts leaves the stored one in force
+            expected.is_postponed = False
+            stored = Suspect(job, fingerprint, crash.example.failure, crash.data)
+            self._verdicts.append(Verdict(stored, stored.failure, fingerprint, 0, 0))
         return True
 
     def take_verdicts(self) -> list[Verdict]:

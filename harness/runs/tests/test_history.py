@@ -7,8 +7,8 @@ import pytest
 
 from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
-from fuzzfarm.harness.corpora.history import MOST_DISCOVERIES, MOST_RUNS, Discovery, merged
-from fuzzfarm.harness.corpora.priorities import Standing, Yield, factors, yield_of
+from fuzzfarm.harness.corpora.history import MOST_DISCOVERIES, MOST_RUNS, Discovery, History, merged
+from fuzzfarm.harness.corpora.priorities import Standing, Yield, factors, is_saturated, yield_of
 from fuzzfarm.harness.corpora.tests.histories import entry, history_of, saturated
 from fuzzfarm.harness.runs.job_history import trend_of
 
@@ -82,3 +82,26 @@ def test_saturated_jobs_share_a_tenth_while_another_yields(count):
 
 def test_changed_code_gets_more_even_if_all_jobs_are_saturated():
     assert factors([Standing(Yield.SATURATED, change) for change in ChangeNearness]) == [1, 2, 4]
+
+
+@pytest.mark.parametrize(
+    ("quiet", "states", "expected"),
+    [(578, 0, False), (20_000, 0, True), (20_000, 9, False), (200_000, 9, True)],
+)
+def test_saturation_needs_more_evidence_for_a_state_machine(tmp_path, quiet, states, expected):
+    history = History(quiet + 10, 120.0, 50, last_find=Discovery(10, 1.0, 50), states=states)
+    history_files.update(tmp_path / "file", history)
+    assert is_saturated(history_files.read(tmp_path / "file")) == expected
+
+
+@pytest.mark.parametrize("find", [{"edges": 200, "new_edges": 100}, {"new_crashes": 1}])
+def test_merging_keeps_the_finds_of_the_machine_that_ended_first(find):
+    lucky = history_of(entry(0), entry(1)._replace(**find))
+    lucky.edges = lucky.runs[-1].edges
+    lucky.note_find()
+    quiet = history_of(entry(0), entry(2), entry(3))
+    assert is_saturated(quiet)
+    both = merged(lucky, quiet)
+    assert both == merged(quiet, lucky) == merged(both, lucky) == merged(quiet, both)
+    assert both.edges == lucky.edges
+    assert not is_saturated(both)

@@ -7,7 +7,6 @@ from hypothesis.database import choices_to_bytes
 
 from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.tests.histories import entry, history_of
-from fuzzfarm.harness.runs.time_sharing import AFRESH
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
@@ -77,7 +76,7 @@ def test_the_corpus_and_the_history_outlast_a_broken_commit(tmp_path):
 
 
 @pytest.mark.core
-def test_a_saturated_job_yields_its_cores_and_starts_afresh(tmp_path):
+def test_a_saturated_job_yields_its_cores(tmp_path):
     examples = {"old": Example(READER), "young": Example(READER)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))
     farm.fuzz("run", "old", "young", "--executions", "2000")
@@ -87,29 +86,26 @@ def test_a_saturated_job_yields_its_cores_and_starts_afresh(tmp_path):
     def has_shifted():
         active_s = {event["job"]: event["active_s"] for event in farm.said("Progress")}
         old_s = sum(time_s for job, time_s in active_s.items() if job.startswith("old"))
-        return len(active_s) == 4 and old_s < 0.25 * sum(active_s.values())
+        return len(active_s) == 3 and old_s < 0.25 * sum(active_s.values())
 
     farm.hunt("run", "old", "young", "--jobs", "2", "--minutes", "4", until=has_shifted)
     assert farm.said("RunFinished")[0]["reason"] == "interrupted"
-    notices = [event["job"] for event in farm.said("Noticed") if event["message"] == AFRESH]
-    assert notices == ["old:read@own"]
     ends = {event["job"]: event["trend"]["earlier_runs"] for event in farm.said("JobFinished")}
-    assert (ends["old:read@own#2"], ends["young:read@own#2"]) == (3, 1)
+    assert (ends["old:read@own"], ends["young:read@own#2"]) == (3, 1)
 
 
-def test_a_slow_suite_keeps_the_test_cases_that_add_a_branch(tmp_path):
+def test_a_suite_drops_redundant_test_cases_and_those_of_deleted_tests(tmp_path):
     farm = Farm(tmp_path / "home", tmp_path / "project")
     farm.project.mkdir()
     for name, text in {"pyproject.toml": "", "loops.py": LOOPS, "test_loops.py": SUITE}.items():
         (farm.project / name).write_text(text)
     farm.fuzz("run", "test_loops.py", "--executions", "5")
-    choices = [choices_to_bytes((way, count)) for way in range(30) for count in range(1, 5)]
+    choices = [choices_to_bytes((way, count)) for way in range(WAYS) for count in range(1, 6)]
     deleted = stored("test_loops.py::test_deleted", choices[0])
     folder = stock(farm, [deleted, *(stored("test_loops.py::test_loops", it) for it in choices)])
-    rewrite_history(farm, "pytest", entry(0, 10, executions=9), entry(1, 10, executions=9))
 
     def is_pruned():
-        return len([*folder.iterdir()]) <= FEW
+        return len([*folder.iterdir()]) <= 30 * 5 + 20  # only 30 ways have a loop
 
     farm.hunt("run", "test_loops.py", "--jobs", "1", "--minutes", "4", until=is_pruned)
     assert is_pruned()

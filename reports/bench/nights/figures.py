@@ -30,6 +30,7 @@ def figures_of(nights: Sequence[Night]) -> Figures:
             name = without_lane(end["job"])
             best[name] = max(best[name], end["edges"])
     crashes = {found["crash"] for night in nights for found in _events(night, "CrashFound")}
+    groups = [group["crashes"] for group in _events(nights[-1], "CrashesGrouped")]
     ends = _events(nights[-1], "JobFinished")
     spent_s = collections.defaultdict[str, float](float)
     for end in ends:
@@ -38,8 +39,8 @@ def figures_of(nights: Sequence[Night]) -> Figures:
     return Figures(
         branches=best.total(),
         crashes=len(crashes),
-        # A run replays all open crashes, but reports no group for a single one.
-        groups=len(_events(nights[-1], "CrashesGrouped")) or min(len(crashes), 1),
+        # A crash is in no group if it is the only one, or if its replay was too slow.
+        groups=len(groups) + len(crashes.difference(*groups)),
         executions=sum(end["executions"] for end in ends),
         wall_s=sum(end["wall_s"] for end in _events(nights[-1], "RunFinished")),
         spent_s=dict(spent_s),

@@ -133,10 +133,11 @@ class DirectSearch:
 
     def _mutants(self) -> Iterator[KeptCase]:
         random_cases = self._random_cases()
+        early = 0 if self._explorer.stored else EARLY
         while True:
-            if self._explorer.executions >= EARLY:
+            if self._explorer.executions >= early:
                 yield from self._adopt_entries()
-            is_early = self._explorer.executions < EARLY or not self._frontier.leads
+            is_early = self._explorer.executions < early or not self._frontier.leads
             if is_early or (self._measures and self._rng.random() < MEASURED_RANDOM):
                 yield next(random_cases)
             else:

@@ -151,6 +151,7 @@ def test_a_strategy_with_side_effects_runs_again_for_each_test_case():
 
     run = Run(test).until(300)
     assert (run.failures, run.search.disagreements, run.search.executions) == ([], 1, 300)
+    assert not run.search.unconfirmed
 
 
 def test_a_frequent_failure_is_seldom_replayed():

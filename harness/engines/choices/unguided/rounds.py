@@ -25,6 +25,7 @@ from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.messages import Progress
 from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
+from fuzzfarm.harness.workers.timing.activities import stopwatch
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support import hypothesis_setup
@@ -83,6 +84,7 @@ class WorkerState:
         hypothesis_setup.pass_over_own_modules()
         cases.has_usual_format()  # this runs a test, which must not happen inside another
         self._watch.start()
+        stopwatch.start()
         limits.limit_memory(self.loaded.check.memory_mib)
         self.channel.send_ready()
 

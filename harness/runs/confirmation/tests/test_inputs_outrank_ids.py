@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
+from fuzzfarm.harness.corpora import code_changes
 from fuzzfarm.harness.jobs.plan import make_jobs
-from fuzzfarm.harness.runs.confirmation import baselines
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.discovery.registry import discover
@@ -183,14 +183,14 @@ def test_declared_features_and_our_version_are_conditions_of_a_baseline(post, mo
     def conditions(options=""):
         selection = f"kv:machine@code://post:Store{options}"
         (job,), _ = make_jobs([selection], discover(), open_home(post.home), (), 1)
-        return baselines._conditions(job)
+        return code_changes.conditions_of(job)
 
     edit(post, "post/__init__.py", "def quote", "class Store(dict): pass\ndef quote")
     monkeypatch.chdir(post.project)
     usual = conditions()
     assert conditions() == usual
     assert conditions("?precision=0") != usual
-    monkeypatch.setattr(baselines, "installed", lambda _name: "99")
+    monkeypatch.setattr(code_changes, "installed", lambda _name: "99")
     assert conditions() != usual
 
 
