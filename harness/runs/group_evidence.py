@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import pathlib
+from collections.abc import Container, Mapping
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.timing.activities import Activity
@@ -34,9 +34,20 @@ Each further round is due after four times as long.
 class Collector:
     """The rounds of a run in which spectra are measured. The last one ends with the budget."""
 
-    def __init__(self, home: Home, folder: pathlib.Path, slots: Slots, findings: Findings) -> None:
-        self._home, self._folder, self._slots, self._found = home, folder, slots, findings.jobs
-        self._established = findings.earlier.recurrences.established
+    def __init__(
+        self,
+        home: Home,
+        folder: pathlib.Path,
+        slots: Slots,
+        found: Mapping[str, Job],
+        established: Container[str] = (),
+    ) -> None:
+        """Prepare the rounds. `found` has the job of each crash so far, and keeps growing.
+
+        The crashes in `established` are traced only if no earlier run has done so.
+        """
+        self._home, self._folder, self._slots, self._found = home, folder, slots, found
+        self._established = established
         self._last_s = min(SHARE * slots.budget_s, MOST_S)
         """The length of the last round, or 0 once that has begun."""
         self._due_s = FIRST_S

@@ -107,7 +107,8 @@ class Supervisor:
         self._searches = Searches(slots, self._findings, options.run)
         self._sharing = TimeSharing(slots, self._searches, options)
         self._plateaus = Plateaus(slots, options.plateau_s, self._findings.crashes_of)
-        self._collector = Collector(home, self._scratch, slots, self._findings)
+        established = self._findings.earlier.recurrences.established
+        self._collector = Collector(home, self._scratch, slots, self._findings.jobs, established)
         self._omissions = Omissions()
         self._fallback = InstrumentationFallback(
             slots, self._trials, self._findings, self._omissions

@@ -23,6 +23,7 @@ from fuzzfarm.harness.corpora.archive.remote import Remote
 from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.harness.workers.protocol import feature_files
 from fuzzfarm.harness.workers.protocol.feature_files import MOST_BYTES, SUFFIX
+from fuzzfarm.targets.support.secrets.publishing import published
 
 _NAME: Final = re.compile(r"([0-9a-f]{24})-(\d{1,15})-[0-9a-f]{16}" + re.escape(SUFFIX))
 
@@ -73,13 +74,14 @@ def _versions(objects: Mapping[str, int]) -> list[_Version]:
 
 
 def _local(home: Home) -> Iterator[tuple[_Version, bytes]]:
-    """Yield the object for each valid file of a state directory."""
+    """Yield the object for each valid file of a state directory that has no secret."""
     for (key, index), _ in histories.publishable(home):
         content = feature_files.content_of(_path(home, key, index))
-        time_s = feature_files.decode(content).time_s
-        if 0 < time_s < history_files.MAX_TIME_S:
+        file = feature_files.decode(content)
+        modules = " ".join(file.files).encode(errors="replace")
+        if 0 < file.time_s < history_files.MAX_TIME_S and published(modules) == modules:
             location = json.dumps([key.target, key.check, index]).encode("ascii")
-            job, time_ms = hashlib.sha256(location).hexdigest()[:24], round(1000 * time_s)
+            job, time_ms = hashlib.sha256(location).hexdigest()[:24], round(1000 * file.time_s)
             name = f"{job}-{time_ms}-{hashlib.sha256(content).hexdigest()[:16]}{SUFFIX}"
             yield _Version(job, time_ms, name), location + b"\n" + content
 

@@ -1,6 +1,6 @@
 """The file with the coverage features of a job's stored inputs, as compressed JSON.
 
-It holds only digests and numbers. It is a cache: without it, the inputs are measured again.
+It holds digests, numbers and the names of modules. Without it, the inputs are measured again.
 """
 
 from __future__ import annotations
