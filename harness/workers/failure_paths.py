@@ -52,6 +52,15 @@ def _message_template(error: BaseException) -> str:
     return message if isinstance(error, NameError) else template(message)
 
 
+def origin_of(error: BaseException) -> object:
+    """Return a key that is equal for errors that differ at most in their messages."""
+    is_plain = error.__context__ is None and not isinstance(error, BaseExceptionGroup)
+    if not is_plain or servers.is_failure(error) or servers.is_program_crash(error):
+        return path_of(error)
+    kind, about, *_ = quick_key(error)
+    return kind, about, *calls_of(error)
+
+
 def calls_of(error: BaseException) -> Iterator[tuple[str, int]]:
     """Yield each function in the error's stack, with the line counted from its beginning."""
     for frame, line in traceback.walk_tb(error.__traceback__):

@@ -33,6 +33,7 @@ from fuzzfarm.harness.failures.case_report import Cause
 from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
+from fuzzfarm.harness.workers.failure_paths import origin_of
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
@@ -159,6 +160,7 @@ class CaseSearch:
         self._shrinking_executions = 0
         self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
+        self._origins: set[object] = set()
         self.is_time_limited = around.is_time_limited
         self.remark = ""
         """A note on the way in which the test runs."""
@@ -303,7 +305,9 @@ class CaseSearch:
         """Return the fingerprint of a failure that happened while another one was examined."""
         let_go(error)
         fingerprint = self._around.recorder.fingerprint_of(error)
-        if self._around.finds_causes and fingerprint not in self.fingerprints:
+        is_new = self._around.finds_causes and fingerprint not in self.fingerprints
+        # If a message quotes the input, each step of the shrinker can have its own fingerprint.
+        if is_new and origin_of(error) not in self._origins:
             self._keep(error, data)
         return fingerprint
 
@@ -318,6 +322,7 @@ class CaseSearch:
         fingerprint = recorder.latest or recorder.fingerprint_of(error)
         if fingerprint not in self.fingerprints:
             self.fingerprints.add(fingerprint)
+            self._origins.add(origin_of(error))
             self._smaller(encoded)
             if self._name and not is_new:  # another test has this failure too
                 recorder.keep_example(error, self._form(encoded))

@@ -100,6 +100,16 @@ def test_seeded(items):
     with open(os.environ.get("CASES", "farm.txt"), "a") as log:
         print(items, file=log)
 """
+QUOTING_SUITE = """
+from hypothesis import given, strategies as st
+
+@given(st.text("abcdefgh", min_size=6, max_size=6))
+def test_word(word):
+    if word != "aaaaaa":
+        raise ValueError(
+            "unknown word: %s" % word
+        )
+"""
 
 
 @pytest.fixture(scope="module")
@@ -174,3 +184,12 @@ def test_failing_and_exhausted_tests_leave_their_time_to_the_others(farm):
     passing = counts["test_shop.py::test_seeded"]
     assert passing > 2 * counts["test_shop.py::test_inverse"]
     assert passing > 5 * counts["test_shop.py::test_flag"]
+
+
+def test_shrinking_makes_no_crashes_from_a_message_that_quotes_the_input(tmp_path):
+    farm = Farm(tmp_path / "home", tmp_path / "project")
+    farm.project.mkdir()
+    (farm.project / "test_words.py").write_text(QUOTING_SUITE)
+    done = farm.fuzz("run", "test_words.py", "--executions", "3", "--jobs", "1", "--seed", "1")
+    assert done.code == 1, done
+    assert len([*store.crashes(Home(farm.home))]) <= 3
