@@ -119,8 +119,8 @@ class SpectrumProcess:
 
     @property
     def elapsed_s(self) -> float:
-        """The wall-clock seconds since the child was started."""
-        return time.monotonic() - self._began_s
+        """The wall-clock seconds for which the child has worked. It stops at its deadline."""
+        return min(time.monotonic(), self._until_s) - self._began_s
 
     def is_over(self) -> bool:
         """Return whether the child has ended or its time is up, without blocking."""
