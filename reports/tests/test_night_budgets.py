@@ -94,6 +94,13 @@ def test_the_benchmark_reports_why_a_job_was_rejected(tmp_path, monkeypatch):
         next(Series(None, ("test_rows.py",), 60, tmp_path).nights(1, seed=1))
 
 
+@pytest.mark.integration
+def test_the_benchmark_gives_no_figures_for_a_subject_that_cannot_run(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(FarmError, match="redis-server"):
+        next(Series(None, ("kv:agree@redis-server",), 60, tmp_path).nights(1, seed=1))
+
+
 def test_another_installation_does_not_import_this_one(tmp_path, monkeypatch):
     (tmp_path / "fuzzfarm").mkdir()
     (tmp_path / "fuzz").write_text('#!/bin/sh\necho "\\"$PYTHONPATH$FUZZ_PACKAGES\\""\n')

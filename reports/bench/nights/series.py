@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.planning.project_python import switch
 from fuzzfarm.reports.command import command_line
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SPARE_S: Final = 900.0
 """The time that a command may take beyond the budget of a night."""
@@ -33,7 +33,7 @@ class Series:
     """A shell command that changes the code between two nights."""
 
     def nights(self, count: int, seed: int) -> Iterator[Night]:
-        """Run the nights. Raise FarmError if a command is rejected."""
+        """Run the nights. Raise FarmError if a command is rejected, or a night tests nothing."""
         remote = str(self.folder / "remote")
         for number in range(count):
             if number:
@@ -68,7 +68,10 @@ class Series:
             check=False,
             timeout=self.seconds + SPARE_S,
         )
-        if done.returncode == FarmError.exit_code:
+        # A run that tests only some of its jobs has the same exit code, but still has figures.
+        is_incomplete = done.returncode == MissingError.exit_code
+        has_tested_nothing = is_incomplete and '"event": "JobReady"' not in done.stdout
+        if done.returncode == FarmError.exit_code or has_tested_nothing:
             raise FarmError(_cause(done))
         return done.stdout
 
