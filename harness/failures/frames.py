@@ -267,6 +267,8 @@ def qualified_place(frame: Frame) -> str:
 
 def test_of(frame: Frame) -> str:
     """Return `module.Class.test_function` for the frame of a test, and "" for any other frame."""
+    if frame.module.startswith(_MADE_BY_HYPOTHESIS):  # it copies the name and the file of the test
+        return ""
     names = _written_in(frame)
     module = frame.module.rpartition(".")[2]
     return ".".join([module, *names]) if names[-1].startswith("test") else ""

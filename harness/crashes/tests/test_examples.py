@@ -1,5 +1,6 @@
 """The crash of a Hypothesis test keeps an example for each test and cause, and its old ID."""
 
+import dataclasses
 import functools
 import itertools
 import json
@@ -23,6 +24,13 @@ def occurrence(data, test="test_a", suspect=None, *, is_provisional=False):
     failure = Failure("exception", "AssertionError", frames=frames, case=case)
     where = ("pytest", "tests", "suite", "suite", None)
     return store.Occurrence(*where, failure, (), data, "run", 1.0, failed=1, tries=1)
+
+
+def test_the_wrapper_of_hypothesis_does_not_name_the_failure_of_a_helper():
+    plain = occurrence(b"1").failure
+    wrapper = Frame("hypothesis_temporary_module_16", "accept.test_a", 8, "/project/test_rows.py")
+    wrapped = dataclasses.replace(plain, frames=(wrapper, *plain.frames))
+    assert fingerprint.fingerprint(wrapped, ()) == fingerprint.fingerprint(plain, ())
 
 
 @pytest.mark.integration
