@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 SHARE: Final = 0.12
 """The share of a run's wall-clock time that one process may spend on a round."""
 LEAST_S: Final = 2.0
-"""The shortest time in which a process can import a subject and trace some inputs."""
+"""The shortest time in which a process can trace some inputs, apart from importing the subject."""
+LONG_S: Final = 7.0
+"""The shortest round that also traces the known crashes which earlier runs have not reached."""
 MOST_S: Final = 30.0
 """The longest round."""
 FIRST_S: Final = 120.0
@@ -44,7 +46,7 @@ class Collector:
     ) -> None:
         """Prepare the rounds. `found` has the job of each crash so far, and keeps growing.
 
-        The crashes in `established` are traced only if no earlier run has done so.
+        `established` has the crashes that earlier runs have confirmed on the present code.
         """
         self._home, self._folder, self._slots, self._found = home, folder, slots, found
         self._established = established
@@ -94,15 +96,24 @@ class Collector:
         )
 
         stored = ((pending.known(self._home, (name,)), job) for name, job in self._found.items())
+        round_s = end_s - self._slots.passed_s()
         cases = [
             CrashToMeasure(crash, self._job_of(crash, job))
             for crash, job in stored
-            if isinstance(crash, Crash) and not self._was_traced(crash)
+            if isinstance(crash, Crash) and self._is_worth_tracing(crash, job, round_s)
         ]
         self._waiting, self._end_s = batches(self._home, cases), end_s
 
-    def _was_traced(self, crash: Crash) -> bool:
-        return crash.id in self._established and traces.load(self._home, crash) is not None
+    def _is_worth_tracing(self, crash: Crash, job: Job, round_s: float) -> bool:
+        """Return whether a round can be expected to add to the evidence about a crash."""
+        lanes = (running for running in self._slots.jobs if running.job.name == job.name)
+        import_s = max((running.start_s or 0.0 for running in lanes), default=0.0)
+        if round_s < LEAST_S + import_s:
+            return False
+        if crash.id not in self._established:
+            return True
+        # A round that was too short for it once would be too short in every night.
+        return round_s >= LONG_S and traces.load(self._home, crash) is None
 
     def _job_of(self, crash: Crash, first: Job) -> Job:
         """Return the job whose check the stored input is for, as several may find one crash."""

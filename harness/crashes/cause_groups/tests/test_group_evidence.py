@@ -10,6 +10,7 @@ from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.runs.group_evidence import Collector
+from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
@@ -28,15 +29,16 @@ def found(tmp_path_factory):
     return home, job, crashes
 
 
-def collector_at(found, folder, budget_s, passed_s):
+def collector_at(found, folder, budget_s, passed_s, *, start_s=0.2, are_known=False):
     home, job, crashes = found
     places = types.SimpleNamespace(
         budget_s=budget_s,
         passed_s=lambda: passed_s,
         left_s=lambda: budget_s - passed_s,
-        jobs=[types.SimpleNamespace(job=job)],
+        jobs=[types.SimpleNamespace(job=job, start_s=start_s, totals=Totals())],
     )
-    collector = Collector(home, folder, places, {crash.id: job for crash in crashes})
+    jobs = {crash.id: job for crash in crashes}
+    collector = Collector(home, folder, places, jobs, jobs if are_known else ())
     collector.poll()
     return collector
 
@@ -46,10 +48,21 @@ def test_most_of_a_run_is_left_to_fuzzing(found, tmp_path, budget_s, passed_s):
     assert not collector_at(found, tmp_path, budget_s, passed_s).running
 
 
+def test_no_round_begins_that_the_import_would_use_up(found, tmp_path):
+    assert not collector_at(found, tmp_path, 60, 53, start_s=6).running
+
+
+def test_a_short_round_does_not_try_known_crashes_again(found, tmp_path):
+    assert not collector_at(found, tmp_path, 40, 35.5, are_known=True).running
+
+
 @pytest.mark.integration
-def test_the_last_round_stores_spectra_once(found, tmp_path):
+@pytest.mark.parametrize("are_known", [False, True])
+def test_the_last_round_stores_spectra_once(found, tmp_path, request, are_known):
     home, _, crashes = found
-    collector = collector_at(found, tmp_path / "first", 3600, 3571)
+    for crash in crashes:
+        request.addfinalizer((home.crash(crash.id) / traces.FILE).unlink)
+    collector = collector_at(found, tmp_path / "first", 3600, 3571, are_known=are_known)
     assert collector.running
     while collector.running:
         pause(0.05)
