@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import pathlib
 import sys
 from collections.abc import Sequence
@@ -121,7 +122,7 @@ class Job:
             return None
         name = extensions.normalized(package)
         built = (build.version for build in self.environment.builds if build.package == name)
-        return next(built, None) or self.environment.version or installed(package)
+        return next(built, None) or self.environment.version or _version_on(package, *sys.path)
 
     @property
     def extensions(self) -> tuple[str, ...]:
@@ -437,3 +438,9 @@ def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environm
 
     with progress.phase("installing the pinned packages"):
         return prepare(home.envs, item.subject, item.version, with_, item.found.brings)
+
+
+@functools.cache  # each stored crash asks several times, and parsing the metadata is slow
+def _version_on(package: str, *_search_path: str) -> str | None:
+    """Return the installed version of a package. The search path is only a key of the cache."""
+    return installed(package)
