@@ -259,8 +259,11 @@ class Supervisor:
         # Look before reading: a worker that ends in between may have sent further messages.
         ended = running.worker is not None and running.worker.ended() is not None
         refused_before = running.refused is not None
+        had_run_examples = running.totals.has_run_examples
         for message in running.receive():
             yield from self._handle_message(running, message)
+        if running.totals.has_run_examples and not had_run_examples:
+            self._findings.earlier.recurrences.take_back(running.job)
         self._intake.unjudged.watch(running)
         if ended:
             self._slots.turns.end(index, running.discovered)
@@ -364,7 +367,8 @@ class Supervisor:
         if self._mode.grows_corpus:
             yield from self._envelopes(self._corpus_updates.adopt(is_last=True))
         yield from self._confirm_postponed()
-        self._findings.earlier.recurrences.take_back()
+        for running in self._jobs:
+            self._findings.earlier.recurrences.take_back(running.job)
         yield from self._envelopes(self._findings.judge([]))
         self._findings.witnesses.store(is_urgent=True)
         self._trials.hurry(self._options.parallel)

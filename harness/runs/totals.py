@@ -54,6 +54,8 @@ class Totals:
     """The branches when a worker had replayed the inputs that earlier runs needed, if one has."""
     has_caught_up: bool = False
     """Whether it has done so, and each of its tests has had what a plain run would give it."""
+    has_run_examples: bool = False
+    """Whether each test has begun, which it does with the examples of its open crashes."""
     _inherited: int | None = None
     """The features that came from seeds, the corpus and other workers."""
     plateau_s: float | None = None
@@ -173,6 +175,8 @@ class Totals:
             self._inherited, self.loaded = self.features, executions
         elif coverage.origin == IMPORTED and self._inherited is not None:
             self._inherited += self.features - before
+        if self._inherited is not None and not coverage.owes_plain_runs:
+            self.has_run_examples = True
         if self._inherited is not None and not coverage.is_loading:
             self.has_caught_up = self.has_caught_up or not coverage.owes_plain_runs
             if self.loaded_edges is None:

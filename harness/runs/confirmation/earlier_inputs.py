@@ -61,12 +61,13 @@ class EarlierInputs:
             reason = "the run ended before it had a verdict: give the run more time"
             is_expected = crash.is_open and open_crashes.builds_on_store(job, options)
             is_established = is_expected and self.recurrences.expect(job, crash)
+            may_delegate = self.recurrences.may_delegate(job, crash)
             if kept.get(crash.id) == crash.data and not crash.other_cases:
                 self._due[job.name, crash.id] = crash
             elif crash.id in postponed:
                 reason = "its replay is too slow for this run; `triage verify` checks it"
                 self.recurrences.postpone(job, crash)
-            elif is_established and open_crashes.is_for_worker(crash, job, options):
+            elif may_delegate and open_crashes.is_for_worker(crash, job, options):
                 delegate = functools.partial(self.recurrences.delegate, crash)
                 self.stored.queue_one(job, crash, delegate)
             elif is_established:

@@ -6,12 +6,15 @@ A crash is *established* if it has always reproduced, and its latest replay ran 
 from __future__ import annotations
 
 import dataclasses
+import linecache
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint
+from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.failures.case_report import CaseReport
-from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure
+from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
+from fuzzfarm.harness.failures.fingerprint import blamed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation import rechecks
@@ -41,6 +44,30 @@ def is_established(crash: Crash, job: Job) -> bool:
     """Return whether another confirmation, shrinking or tracing would only repeat earlier work."""
     has_unlike_inputs = len(crash.other_samples) > len(crash.other_cases)
     return _is_reliable(crash) and not has_unlike_inputs and rechecks.has_failed_on(crash, job)
+
+
+def rests_on_example(crash: Crash, job: Job) -> bool:
+    """Return whether the example alone can show that a change of the code has left a crash as is.
+
+    The examples of further tests need their own replays, because a change may have fixed just one.
+    """
+    has_same_settings = crash.example.witness.selection in rechecks.names_of(job)
+    is_settled = crash.gap is None and not is_outdated(crash)
+    return has_same_settings and is_settled and not crash.other_samples
+
+
+def is_shown_as_stored(crash: Crash, failure: Failure) -> bool:
+    """Return whether a failure of the example has the stored message and source lines."""
+    stored, own = crash.example.failure, crash.example.own
+    if (failure.type, failure.message) != (stored.type, stored.message):
+        return False
+    if _position(blamed(failure, own)) != _position(blamed(stored, own)):
+        return False
+    if stored.demonstration is None:
+        return True
+    # Only a clean process finds these lines, so they are looked up instead.
+    lines = filter(None, (stored.demonstration.line, stored.demonstration.suspect))
+    return all(linecache.getline(line.file, line.line).strip() == line.code for line in lines)
 
 
 def is_for_worker(crash: Crash, job: Job, options: Options) -> bool:
@@ -95,6 +122,10 @@ def briefing_for(home: Home, job: Job, options: Options) -> Briefing:
 def _is_reliable(crash: Crash) -> bool:
     is_plain = not crash.split and exact_fingerprint(crash) == crash.fingerprint
     return crash.is_open and is_plain and 0 < crash.example.failed == crash.example.tries
+
+
+def _position(frame: Frame | None) -> tuple[str, int, str] | None:
+    return None if frame is None else (frame.module, frame.line, frame.source)
 
 
 def _cases(crash: Crash) -> Iterator[CaseReport]:

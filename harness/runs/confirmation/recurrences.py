@@ -45,6 +45,13 @@ class Recurrences:
             self.established.add(crash.id)
         return is_established
 
+    def may_delegate(self, job: Job, crash: Crash) -> bool:
+        """Return whether one failure of its example would settle a crash that the run expects."""
+        expected = self._expected.get((job.selected.name, crash.fingerprint))
+        if expected is None or expected.crash.id != crash.id:
+            return False
+        return expected.is_established or open_crashes.rests_on_example(crash, job)
+
     def delegate(self, crash: Crash, replay: Suspect) -> None:
         """Let a worker's execution of an example stand for its replay in a clean process."""
         self._expected[replay.job.selected.name, crash.fingerprint].delegated = replay
@@ -68,7 +75,11 @@ class Recurrences:
         is_example = data == crash.example.data
         if is_example and expected.delegated is not None:
             replay, expected.delegated = expected.delegated, None
-            self._verdicts.append(Verdict(replay, crash.example.failure, fingerprint, 1, 1))
+            if expected.is_established or open_crashes.is_shown_as_stored(crash, failure):
+                expected.is_established = True
+                self._verdicts.append(Verdict(replay, crash.example.failure, fingerprint, 1, 1))
+            else:
+                self._trials.add(replay)
         is_repeat = expected.is_established and not open_crashes.adds_to(crash, job, failure, data)
         if not (is_example or is_repeat):
             return False
@@ -98,9 +109,9 @@ class Recurrences:
                 if expected.held is not None:
                     expected.held()
 
-    def take_back(self) -> None:
-        """Queue the replays of the examples that have failed in no worker."""
+    def take_back(self, job: Job) -> None:
+        """Queue the replays of a job's examples that have not failed in its worker."""
         for expected in self._expected.values():
-            if expected.delegated is not None:
+            if expected.delegated is not None and expected.delegated.job.name == job.name:
                 self._trials.add(expected.delegated)
                 expected.delegated = None

@@ -95,7 +95,8 @@ class StoredCrashes:
         if crash.other_cases and passing:
             crashes.add(self._home, crash.id, lambda known: without_examples(known, passing))
         for verdict in (each for each in verdicts if each.failed):
-            if FailedInput(job, verdict.suspect.data, verdict.failure).shows(self._home, crash):
+            failed = FailedInput(job, verdict.suspect.data, verdict.failure)
+            if verdict.failure is crash.example.failure or failed.shows(self._home, crash):
                 return "it was replayed and failed"
             outcomes[verdict.suspect.data] = ReplayOutcome(verdict.failure)
         if len(outcomes) < len(verdicts):

@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.workers.corpus.corpus_backlog import SPOT_CHECKS
@@ -70,6 +71,17 @@ def night(farm, selection, executions, until=lambda: True):
     return end
 
 
+def night_until_recurrence(farm, selection):
+    """Run until a known crash is reported. Return `JobFinished` and the clean processes."""
+    replayers = []
+
+    def has_recurred():
+        replayers.extend(farm.home.glob("runs/*/trials/replayer-*"))
+        return any(not event["new"] for event in farm.said("CrashFound"))
+
+    return night(farm, selection, 2000, has_recurred), replayers
+
+
 def measured(farm):
     files = farm.home.glob("corpus/*/.claims/*/.*.features")
     return [each for file in files for each in feature_files.decode(file.read_bytes()).inputs]
@@ -95,18 +107,35 @@ def test_another_machine_has_all_branches_without_replaying(farm, tmp_path, sele
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
 def test_a_known_crash_is_accounted_for_without_a_clean_process(farm, selection):
     assert farm.fuzz("run", selection, "--executions", "1000").code == 1
-    replayers = []
-
-    def has_recurred():
-        replayers.extend(farm.home.glob("runs/*/trials/replayer-*"))
-        return any(not event["new"] for event in farm.said("CrashFound"))
-
-    end = night(farm, selection, 2000, has_recurred)
+    end, replayers = night_until_recurrence(farm, selection)
     spent_s = {activity["name"]: activity["spent_s"] for activity in end["activities"]}
     assert spent_s["shrinking"] == spent_s["tracing"] == 0 < spent_s["search"]
     assert not replayers
     assert end["crashes"] == 1
     assert farm.said("CrashFound")[-1]["state"] == "confirmed"
+
+
+@pytest.mark.parametrize(
+    ("changed", "is_examined"),
+    [(LIBRARY + "LATER = 1\n", False), ("EARLIER = 1\n" + LIBRARY, True)],
+    ids=["elsewhere", "moved"],
+)
+def test_after_a_change_only_a_crash_that_looks_different_is_examined(farm, changed, is_examined):
+    selection = "box:fragile"
+    assert farm.fuzz("run", selection, "--executions", "1000").code == 1
+    (farm.project / "box.py").write_text(changed)
+    end, replayers = night_until_recurrence(farm, selection)
+    assert end["crashes"] == 1
+    assert bool(replayers) == is_examined
+
+
+@pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
+def test_a_run_with_a_time_limit_notices_a_fix(farm, selection):
+    assert farm.fuzz("run", selection, "--executions", "1000").code == 1
+    (farm.project / "box.py").write_text(LIBRARY.replace("1 // 0", "0"))
+    assert farm.fuzz("run", selection, "--jobs", "1", "--seconds", "5").code == 0
+    (crash,) = store.crashes(Home(farm.home))
+    assert crash.state == "fixed"
 
 
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
