@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import functools
 import os
-from typing import Final
+from typing import Any, Final
 
 import jwt
 
@@ -18,12 +18,18 @@ KEY: Final = "FUNCTIONS_KEY"
 @functools.lru_cache(maxsize=64)
 def token(user: str, key: str) -> str:
     """Return a JSON Web Token for the user, signed with HS256."""
-    return jwt.encode(_claims(user), key, "HS256")
+    return jwt.encode(_claims(user), signing_key(key), "HS256")
 
 
 def timed_token(user: str, key: str, **times: int) -> str:
     """Return a token like `token`, with claims such as `exp` and `nbf` in seconds since 1970."""
-    return jwt.encode(_claims(user) | times, key, "HS256")
+    return jwt.encode(_claims(user) | times, signing_key(key), "HS256")
+
+
+def signing_key(secret: str) -> Any:
+    """Return a secret in the form that PyJWT expects. Its release 2.16 deprecates plain text."""
+    key_type = getattr(jwt, "Key", None)
+    return secret if key_type is None else key_type.load(secret, "HS256")
 
 
 def _claims(user: str) -> dict[str, object]:

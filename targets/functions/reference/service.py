@@ -19,6 +19,7 @@ from fuzzfarm.targets.functions.reference.model import Caller, Failure, Function
 from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.schedule import Schedules
 from fuzzfarm.targets.functions.reference.triggers import Triggers
+from fuzzfarm.targets.functions.tokens import signing_key
 from fuzzfarm.targets.scheduler.reference.disk import Folder
 from fuzzfarm.targets.toolkit import faults
 
@@ -85,7 +86,7 @@ class Service:
         options: Any = {"verify_signature": not faults.on("tokens-unchecked")}
         options |= {"verify_exp": False, "verify_nbf": False}  # PyJWT knows only the real clock
         try:
-            claims = jwt.decode(token, self._key, ["HS256"], options)
+            claims = jwt.decode(token, signing_key(self._key), ["HS256"], options)
         except jwt.InvalidTokenError as error:
             raise Failure(401, f"token: {error}") from None
         if not (is_call and faults.on("calls-skip-times")):
