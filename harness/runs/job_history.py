@@ -45,6 +45,8 @@ class JobHistory:
         self._job = job
         self._path = history_path(job, corpus)
         self.earlier = history_files.read(self._path)
+        if job.selected.check.is_state_machine:  # nodes and older versions report no states
+            self.earlier.states = max(self.earlier.states, 1)
         self._redundant: set[str] = set()
 
     @functools.cached_property

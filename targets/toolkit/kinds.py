@@ -259,6 +259,8 @@ class Check:
     """Whether a run includes the check only when its name is written out."""
     detects_by_default: ClassVar[bool] = False
     """Whether the injection detectors watch a user's check that does not set `detect`."""
+    is_state_machine: ClassVar[bool] = False
+    """Whether an input is a sequence of steps, so that a bug may need no new branch."""
     keeps_data: ClassVar[bool] = False
     """Whether the subject is meant to store what it receives, so that growth is no leak."""
 
@@ -591,6 +593,8 @@ class Machine(_HypothesisCheck):
 
     Inputs are stored as choice sequences, like those of a `Property`.
     """
+
+    is_state_machine: ClassVar[bool] = True
 
     machine: Reference
     """A reference to a function `machine(subject)` that returns a `RuleBasedStateMachine` class.

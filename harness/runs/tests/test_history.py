@@ -7,10 +7,14 @@ import pytest
 
 from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
+from fuzzfarm.harness.corpora.corpora import Corpora, history_path
 from fuzzfarm.harness.corpora.history import MOST_DISCOVERIES, MOST_RUNS, Discovery, History, merged
 from fuzzfarm.harness.corpora.priorities import Standing, Yield, factors, is_saturated, yield_of
 from fuzzfarm.harness.corpora.tests.histories import entry, history_of, saturated
-from fuzzfarm.harness.runs.job_history import trend_of
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.runs.job_history import JobHistory, trend_of
+from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.targets.discovery.registry import discover
 
 SHORT = {"cpu_s": 2.0, "active_s": 2.0, "executions": 100}
 
@@ -92,6 +96,18 @@ def test_saturation_needs_more_evidence_for_a_state_machine(tmp_path, quiet, sta
     history = History(quiet + 10, 120.0, 50, last_find=Discovery(10, 1.0, 50), states=states)
     history_files.update(tmp_path / "file", history)
     assert is_saturated(history_files.read(tmp_path / "file")) == expected
+
+
+@pytest.mark.parametrize(("selection", "expected"), [("kv:machine", False), ("resp:parse", True)])
+def test_a_machine_needs_more_evidence_even_if_its_history_has_no_states(
+    tmp_path, selection, expected
+):
+    home, target = open_home(tmp_path), selection.partition(":")[0]
+    (job,), _ = make_jobs([f"{selection}@reference"], discover(names=[target]), home, (), 1)
+    corpus = Corpora(home, "run").of(job)
+    stored = History(6000, 120.0, 50, last_find=Discovery(10, 1.0, 50))
+    history_files.update(history_path(job, corpus), stored)
+    assert is_saturated(JobHistory(job, corpus).earlier) == expected
 
 
 @pytest.mark.parametrize("find", [{"edges": 200, "new_edges": 100}, {"new_crashes": 1}])
