@@ -7,6 +7,7 @@ import pathlib
 from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_claims import Claims
+from fuzzfarm.harness.corpora.history import History
 from fuzzfarm.harness.corpora.inbox import Inbox
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support.home import Home
@@ -70,3 +71,11 @@ def history_path(job: Job, corpus: Corpus) -> pathlib.Path:
 def is_traced(job: Job) -> bool:
     """Return whether the job's workers get their coverage without atheris."""
     return job.engine.is_python and not sys_monitoring.finds_atheris()
+
+
+def stored_history(job: Job, corpus: Corpus) -> History:
+    """Return the history of a job, in the way in which this version counts its branches."""
+    history = history_files.read(history_path(job, corpus))
+    if job.engine.capabilities.tests_project:
+        history.count_once()
+    return history

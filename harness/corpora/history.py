@@ -40,6 +40,8 @@ class RunEntry(NamedTuple):
     """The branches when the stored corpus had been replayed, or None if the run ended before."""
     catch_up_s: float | None = None
     """The time for the start, that replay and the plain runs of tests, if they were completed."""
+    counts_once: bool = False
+    """See `History.counts_once`."""
 
     @property
     def speed(self) -> float:
@@ -88,6 +90,16 @@ class History:
     learned: Learned = dataclasses.field(default_factory=Learned)
     states: int = 0
     """The most states and orders of steps in one run. It is 0 without a state machine."""
+    counts_once: bool = False
+    """Whether the job is a suite in which each branch counts once.
+
+    Up to version 0.2, a suite's branches were the sum of its tests' branches.
+    """
+
+    @property
+    def comparable_runs(self) -> list[RunEntry]:
+        """The runs that have counted branches in the present way."""
+        return [entry for entry in self.runs if entry.counts_once == self.counts_once]
 
     @property
     def quiet_s(self) -> float:
@@ -116,6 +128,11 @@ class History:
         """Record a discovery, and forget the oldest one if there are too many."""
         self.discoveries.append(discovery)
         del self.discoveries[:-MOST_DISCOVERIES]
+
+    def count_once(self) -> None:
+        """Mark the history of a suite, and forget the branches that were summed over its tests."""
+        if not self.counts_once:
+            self.counts_once, self.edges, self.discoveries = True, 0, []
 
     def note_find(self) -> None:
         """Record a new crash or branch at the present effort."""
@@ -180,7 +197,7 @@ def _add_finds(both: History, other: History, missing: list[RunEntry]) -> None:
         active_s = round(point.active_s + both.active_s - other.active_s, 3)
         return Discovery(max(executions, 0), max(active_s, 0.0), point.edges)
 
-    if other.code == both.code:  # other code has other branches
+    if (other.code, other.counts_once) == (both.code, both.counts_once):  # the same branches
         further = [shifted(point) for point in other.discoveries if point.edges > both.edges]
         both.discoveries = sorted((*both.discoveries, *further))[-MOST_DISCOVERIES:]
         both.edges = max(both.edges, other.edges)

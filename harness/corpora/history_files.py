@@ -83,6 +83,7 @@ def from_record(record: dict[str, Any]) -> History:
         discoveries=[_point(values) for values in discoveries],
         loaded=int(_number(record.get("loaded", 0))),
         states=int(_number(record.get("states", 0))),
+        counts_once=bool(record.get("counts_once")),
         runs=[_entry(values) for values in record.get("runs", [])[-MOST_RUNS:]],
         last_find=None if last_find is None else _point(last_find),
         baseline=baseline_from(record.get("baseline")),
@@ -137,4 +138,5 @@ def _entry(values: list[Any]) -> RunEntry:
         new_crashes=int(_number(raw.new_crashes)),
         loaded_edges=None if raw.loaded_edges is None else int(_number(raw.loaded_edges)),
         catch_up_s=None if raw.catch_up_s is None else _number(raw.catch_up_s),
+        counts_once=bool(raw.counts_once),
     )

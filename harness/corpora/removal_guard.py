@@ -20,7 +20,8 @@ STRAY_EDGES: Final = 2
 
 def recent_edges(history: History) -> int:
     """Return the most branches that one of a job's latest runs has reached."""
-    return max((entry.edges for entry in history.runs[-PROTECTED_RUNS:]), default=history.edges)
+    latest = history.comparable_runs[-PROTECTED_RUNS:]
+    return max((entry.edges for entry in latest), default=history.edges)
 
 
 def may_remove(history: History, edges: int) -> bool:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from fuzzfarm.harness.corpora import code_changes, history_files
 from fuzzfarm.harness.corpora.baseline import Baseline
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
-from fuzzfarm.harness.corpora.corpora import history_path
+from fuzzfarm.harness.corpora.corpora import history_path, stored_history
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.history import MOST_RUNS, History, RunEntry
 from fuzzfarm.harness.corpora.priorities import is_saturated
@@ -44,7 +44,7 @@ class JobHistory:
     def __init__(self, job: Job, corpus: Corpus) -> None:
         self._job = job
         self._path = history_path(job, corpus)
-        self.earlier = history_files.read(self._path)
+        self.earlier = stored_history(job, corpus)
         if job.selected.check.is_state_machine:  # nodes and older versions report no states
             self.earlier.states = max(self.earlier.states, 1)
         self._redundant: set[str] = set()
@@ -83,19 +83,25 @@ class JobHistory:
         On a broken commit, nearly every input looks redundant. Such verdicts therefore wait until
         the job has regained its coverage.
         """
-        if may_remove(self.earlier, edges):
+        if may_remove(self.earlier, edges) and not self._is_first_count():
             held, self._redundant = self._redundant, set()
             return {**dict.fromkeys(held, IDLE), **verdicts}
         self._redundant.difference_update(verdicts)
         self._redundant.update(name for name, verdict in verdicts.items() if verdict == IDLE)
         return {name: verdict for name, verdict in verdicts.items() if verdict != IDLE}
 
+    def _is_first_count(self) -> bool:
+        """Return whether the earlier runs have all counted branches in another way."""
+        return bool(self.earlier.runs) and not self.earlier.comparable_runs
+
     def add(self, search: History, entry: RunEntry) -> tuple[History, Trend]:
         """Store the search and the totals of a run, and return the whole history and the trend."""
         earlier, is_changed = self.earlier, self.change is not ChangeNearness.NONE
         # The recovery from a collapse is no growth.
-        known = max(earlier.edges, recent_edges(earlier))
-        entry = entry._replace(new_edges=max(entry.edges - known, 0))
+        known = entry.edges if self._is_first_count() else max(earlier.edges, recent_edges(earlier))
+        entry = entry._replace(
+            new_edges=max(entry.edges - known, 0), counts_once=earlier.counts_once
+        )
         whole = dataclasses.replace(
             search.after(earlier),
             runs=[*earlier.runs, entry][-MOST_RUNS:],
@@ -115,7 +121,8 @@ def trend_of(history: History, *, is_changed: bool) -> Trend:
     """Compare the latest run of a history with the runs before it."""
     *earlier, latest = history.runs
     compared = earlier[-COMPARED_RUNS:]
-    usual_edges = _usual_edges(compared, latest, is_changed=is_changed)
+    counted_alike = [entry for entry in compared if entry.counts_once == latest.counts_once]
+    usual_edges = _usual_edges(counted_alike, latest, is_changed=is_changed)
     usual_speed = _usual_speed(compared, latest)
     lost_coverage = latest.edges <= min(LOST_COVERAGE * usual_edges, usual_edges - FEW_EDGES)
     is_quiet = history.quiet_runs >= SATURATED_RUNS and not lost_coverage

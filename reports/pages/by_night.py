@@ -25,9 +25,9 @@ COUNTED: Final = (ChangeKind.NEW, ChangeKind.RETURNED, ChangeKind.FIXED)
 
 
 class NightPoint(NamedTuple):
-    """The branches of a job in one run, and its executions per CPU second if they are known."""
+    """The branches of a job in one run, and its executions per CPU second, if they are known."""
 
-    edges: int
+    edges: int | None
     speed: float | None
 
 
@@ -51,7 +51,7 @@ class Series:
             # A job that ends as another begins was probably renamed, and must not count twice.
             oldest = at if night.keys() - known.keys() else at - CARRIED_NIGHTS
             known = {job: edges for job, edges in known.items() if last_night[job] >= oldest}
-            known |= {job: point.edges for job, point in night.items()}
+            known |= {job: point.edges or 0 for job, point in night.items()}
             totals.append(sum(known.values()) or None)
         return totals
 
@@ -77,7 +77,10 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
             if entry.loaded_edges is not None:
                 corpus_edges = entry.edges
             speed = entry.executions / entry.cpu_s if entry.cpu_s else None
-            points[entry.run][job] = NightPoint(max(entry.edges, corpus_edges), speed)
+            point = NightPoint(max(entry.edges, corpus_edges), speed)
+            if entry.counts_once != history.counts_once:  # the line would seem to collapse
+                point, corpus_edges = NightPoint(None, speed), 0
+            points[entry.run][job] = point
             if entry.run not in runs and entry.time_s <= until_s:
                 outline = LoggedRun(entry.run, first_s=entry.time_s, last_s=entry.time_s)
                 unlogged.setdefault(entry.run, outline).jobs[job] = LoggedJob(job)

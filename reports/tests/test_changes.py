@@ -212,6 +212,13 @@ def test_the_history_and_the_logs_complete_each_other(home):
     assert (series.labels, series.edges(JOB)) == (["09-21", "09-22", "09-23"], [10, 20, 30])
 
 
+def test_the_chart_omits_the_branches_that_were_summed_over_a_suite(home):
+    summed = RunEntry("summed", at(0), 9, 9, 900, 600, 0, 0, 0, loaded_edges=600)
+    latest = RunEntry(run(home, 24, finished(30)), at(24), 9, 9, 900, 30, 0, 0, 0, counts_once=True)
+    histories = {JOB: History(runs=[summed, latest], counts_once=True)}
+    assert branches(home, histories) == [None, 30]
+
+
 def branches(home, histories=None):
     return by_night.series(divided(PageFacts(home).runs()), histories or {}, at(999)).total_edges()
 

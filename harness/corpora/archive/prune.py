@@ -10,11 +10,10 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.archive import local_corpus
 from fuzzfarm.harness.corpora.archive.measuring import CorpusReach, edges_with_seeds, measure
 from fuzzfarm.harness.corpora.archive.pack import Key
-from fuzzfarm.harness.corpora.corpora import Corpora, history_path, reader_of
+from fuzzfarm.harness.corpora.corpora import Corpora, reader_of, stored_history
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.removal_guard import may_remove, recent_edges
 from fuzzfarm.harness.jobs.plan import Job
@@ -111,7 +110,7 @@ def prune(home: Home, key: Key, jobs: Sequence[Job], *, force: bool = False) -> 
 def _loss(home: Home, job: Job, verdicts: Mapping[str, str], edges: int) -> CoverageLoss | None:
     """Return the loss that forbids pruning a corpus which reaches `edges` branches, or None."""
     corpus = Corpora(home, run="prune").of(job)
-    history = history_files.read(history_path(job, corpus))
+    history = stored_history(job, corpus)
     if not may_remove(history, edges):
         # The branches of a run include those of its seeds, which are not in the corpus.
         needed = (corpus.folder / name for name, verdict in verdicts.items() if verdict == NEEDED)

@@ -130,9 +130,9 @@ class CasePool:
         return len(self._owners)
 
     @property
-    def branches(self) -> int:
-        """The number of distinct branches among the known features."""
-        return len({branch_of(feature) for feature in self._owners if type(feature) is int})
+    def branches(self) -> set[int]:
+        """The branches among the known features."""
+        return {branch_of(feature) for feature in self._owners if type(feature) is int}
 
     @property
     def states(self) -> int:

@@ -35,6 +35,7 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
 from fuzzfarm.harness.workers.failure_paths import origin_of
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
+from fuzzfarm.harness.workers.instrumentation.feature_keys import branches_in, key_of
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.harness.workers.protocol.messages import InternalError
@@ -230,7 +231,13 @@ class CaseSearch:
         remembered = len(stored.unseen_branches)
         features = pool.features + len(stored.unseen)
         states = pool.states + 1 if self.explorer.case.rules else 0
-        return Reach(pool.branches + remembered, features, remembered, states)
+        return Reach(len(pool.branches) + remembered, features, remembered, states)
+
+    def branch_keys(self) -> tuple[set[int], set[int]]:
+        """Return the branches that have run, and those that only stored test cases have."""
+        parents = self.explorer.stored
+        remembered = set[int]() if parents is None else parents.coverage.unseen_branches
+        return branches_in(key_of(branch, 1) for branch in self.explorer.pool.branches), remembered
 
     def unfinished(self) -> list[FailureExamples]:
         """Return the failures that have a test case to shrink or to trace."""

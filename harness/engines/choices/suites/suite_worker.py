@@ -19,7 +19,6 @@ from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.search import (
     COUNTED_PER_S,
     CaseSearch,
-    Reach,
     Surroundings,
     words,
 )
@@ -29,6 +28,7 @@ from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFa
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
 from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, Strategies
+from fuzzfarm.harness.engines.choices.suites.suite_coverage import SuiteCoverage
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
@@ -115,7 +115,7 @@ class SuiteEngine:
         self._open_crashes = [*map(bytes.fromhex, spec.open_crashes)]
         self._reported_s = 0.0
         self._current: CaseSearch | None = None
-        self._reached: dict[CaseSearch, Reach] = {}
+        self._coverage = SuiteCoverage()
         """The branches and features of each search, which take too long to count for all tests."""
         self._watch = Watchdog(
             loaded.check.timeout_s,
@@ -393,13 +393,12 @@ class SuiteEngine:
 
     def _report_coverage(self, origin: str) -> None:
         if self._current is not None:
-            self._reached[self._current] = self._current.reach()
-        total = Reach(*map(sum, zip(*self._reached.values(), strict=True)))
+            self._coverage.update(self._current)
         coverage = Coverage(
             origin=origin,
             executions=self._around.executions,
             is_loading=self._shelf.is_loading or self._schedule.is_loading,
             owes_plain_runs=self._schedule.is_starting,
-            **total._asdict(),
+            **self._coverage.total()._asdict(),
         )
         self._channel.send(coverage)

@@ -167,7 +167,7 @@ def test_the_smallest_example_of_a_feature_is_kept() -> None:
         won, _ = pool.gains(features, {}, entry.size)
         pool.add(entry, won)
     assert pool.entries == [other, small]
-    assert (pool.features, pool.branches) == (3, 2)
+    assert (pool.features, len(pool.branches)) == (3, 2)
     assert pool.gains({once}, {}, (False, 4, 4)) == ([], False)
     assert pool.gains({4}, {}, (False, 4, 4)) == ([4], True)
 
