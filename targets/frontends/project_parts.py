@@ -6,6 +6,8 @@ Every command that works without a selection starts from this list.
 from __future__ import annotations
 
 import dataclasses
+import os
+import pathlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
@@ -16,6 +18,10 @@ from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests, t
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory import roles
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.user_code import project_root
 
 WRITTEN: Final = (
     PartKind.TARGET,
@@ -64,9 +70,17 @@ class Parts:
         found = self.of(*WRITTEN)
         if not (found and is_one_run):
             found += self.of(PartKind.CLUSTER)
-        if found or self.registry.mistakes:  # a package is no substitute for a bad entry
-            return found
-        return self._useful_packages()
+        examples = [part for part in found if _is_example(part)]
+        own = [part for part in found if part not in examples]
+        if not (own or self.registry.mistakes):  # a package is no substitute for a bad entry
+            own = self._useful_packages()
+        if not own:
+            return examples
+        for part in examples:
+            (self.on_unselected or self.warn)(
+                f"left out: {part.name}: it belongs to an example, and runs only if you name it"
+            )
+        return own
 
     def _useful_packages(self) -> list[Part]:
         from fuzzfarm.targets.frontends.pyfunction.package_names import needless
@@ -110,6 +124,18 @@ class Parts:
             for name in [*filter(applications.is_only_an_application, found)]:
                 del found[name]
         return [Part(name, kind, (text,), (name,)) for name, text in found.items()]
+
+
+def _is_example(part: Part) -> bool:
+    """Return whether tests or a harness lie among the examples, and no setting names them."""
+    setting = {PartKind.TESTS: "tests", PartKind.HARNESS: "harnesses"}.get(part.kind)
+    _, table = find_project(pathlib.Path.cwd()) or (None, {})
+    if setting is None or setting in table:
+        return False
+    top, *inner = pathlib.Path(os.path.relpath(part.name, project_root())).parts
+    if not inner or not roles.names_sample(top):
+        return False
+    return all(package.name != top for package in Inventory(project_root()).libraries)
 
 
 def _named(kind: PartKind, selections: Sequence[str]) -> list[Part]:

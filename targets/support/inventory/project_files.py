@@ -21,6 +21,7 @@ _DEPTH: Final = 3
 _FUZZERS: Final = frozenset(("atheris", "fuzzfarm"))
 _LIKE_TESTS: Final = Entry(Role.TEST, "it is named like a test or example, and no package uses it")
 _UNUSED: Final = Entry(Role.SCRIPT, "it is outside the packages, and none of them imports it")
+_SAMPLE: Final = Entry(Role.SCRIPT, "it is an example or a sample site for another package")
 _OWN: Final = Entry(Role.PUBLIC, "it is where the project keeps its code")
 
 
@@ -148,7 +149,20 @@ def _of_project(root: pathlib.Path, declared: declarations.Declarations) -> dict
     for package, rank in ranks.items():
         if rank > best and tops[package] is _OWN:
             tops[package] = _UNUSED
+    public = [package for package, entry in tops.items() if entry.role is Role.PUBLIC]
+    for package in public:
+        if tops[package] is _OWN and _is_sample(package, public):
+            tops[package] = _SAMPLE
     return tops
+
+
+def _is_sample(package: Package, public: list[Package]) -> bool:
+    """Return whether a package is a site or an example that shows how to use another one."""
+    others = [other for other in public if other != package and not roles.names_sample(other.name)]
+    if others and (package.location / "manage.py").is_file():
+        return True
+    is_named = roles.names_sample(package.name)
+    return is_named and any(package.depends_on(other.name) for other in others)
 
 
 _PACKAGE, _MODULE, _NAMESPACE, _FOLDER = range(4)

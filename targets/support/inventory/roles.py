@@ -53,6 +53,7 @@ _TOOL: Final = re.compile(
     r"setup|noxfile|tasks|fabfile|manage|hatch_build|build|dist|docs?|tools|scripts?|v?env"
     r"|bench(?:marks?)?|fuzz(?:ing|ers?|_\w+)?|\w+_fuzzer"
 )
+_SAMPLE: Final = re.compile(r"examples?|samples?|demos?|sandbox|test_?(?:app|project|site)")
 _VENDORED: Final = re.compile(r"vendor(?:ed)?|extern|third_?party")
 
 
@@ -74,6 +75,11 @@ def names_program(name: str) -> bool:
 def names_tool(name: str) -> bool:
     """Return whether a top-level file or folder is named like a tool for the developers."""
     return bool(_TOOL.fullmatch(name.removesuffix(".py")))
+
+
+def names_sample(name: str) -> bool:
+    """Return whether a folder is named like an example, as `demo` and `sample_site` are."""
+    return any(map(_SAMPLE.fullmatch, (name, *re.split("[-_]", name))))
 
 
 def names_copy(name: str) -> bool:
