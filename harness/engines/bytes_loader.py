@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import inspect
 from collections.abc import Callable
 from typing import cast
 
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import awaiting, mutator_errors
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
@@ -41,7 +41,7 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
 def _must_take_two(run: Callable[..., object], where: str) -> None:
     """Raise FarmError unless the function can be called with an input and a subject."""
     try:
-        signature = inspect.signature(run)
+        signature = signatures.signature(run)
     except (TypeError, ValueError):  # a function in C may have no signature
         return
     try:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.api import transport
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 ADDRESS: Final = ("localhost", 8000)
@@ -26,7 +27,7 @@ def is_asgi(application: Any) -> bool:
     if any(map(inspect.iscoroutinefunction, (application, type(application).__call__))):
         return True
     with contextlib.suppress(TypeError, ValueError):
-        return [*inspect.signature(application).parameters][:2] == ["scope", "receive"]
+        return [*signatures.signature(application).parameters][:2] == ["scope", "receive"]
     return False
 
 

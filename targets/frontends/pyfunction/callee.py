@@ -16,6 +16,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction import hints, names
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.call_labels import labelled, of_callable
 
 MAX_ITEMS: Final = 10_000
@@ -182,7 +183,7 @@ def _parameters(function: Any, skip: int, *, is_needed: bool = True) -> list[Par
     With `is_needed`, a function that hides its parameters is assumed to take one argument.
     """
     try:
-        declared = list(inspect.signature(function).parameters.values())
+        declared = list(signatures.signature(function).parameters.values())
     except (TypeError, ValueError):  # a function in C may have no signature
         return [Parameter("input")] if is_needed else []
     if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:

@@ -17,6 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -150,7 +151,7 @@ class OwnNode(asyncio.DatagramProtocol):
         roles = (*_MADE_WITH, "secret", *_NOW)
         has_sockets = not hasattr(factory, "tick") and (
             inspect.iscoroutinefunction(getattr(factory, "run", None))
-            or "host" in inspect.signature(factory).parameters
+            or "host" in signatures.signature(factory).parameters
         )
         make = _roles_of(factory, roles, ("host" if has_sockets else "name", "seeds"))
         if make.takes("address"):  # the address then identifies the node

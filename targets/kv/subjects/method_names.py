@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.kv.subjects.python_client import Store
+from fuzzfarm.targets.support import signatures
 
 
 class Usual(NamedTuple):
@@ -128,7 +129,7 @@ def _fits(store: object, name: str, operation: str, *, is_declared: bool = False
 def takes_any_number(method: Callable[..., object]) -> bool:
     """Return whether the first parameter of a method is like `*keys`."""
     try:
-        parameters = [*inspect.signature(method).parameters.values()]
+        parameters = [*signatures.signature(method).parameters.values()]
     except (TypeError, ValueError):  # a compiled method may have no signature
         return False
     return any(first.kind is first.VAR_POSITIONAL for first in parameters[:1])

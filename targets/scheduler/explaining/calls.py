@@ -12,6 +12,7 @@ from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
 from fuzzfarm.targets.scheduler.explaining.times import number_literal, time_literal
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, converted
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit.literals import literal
 
 IMPORTS: Final = (
@@ -83,7 +84,7 @@ class CallWriter:
         method = self._parts.shape.methods.get(operation) if self._parts.shape else None
         unit = None if method is None else method.unit
         given = converted(values, roles, self._parts.form, unit)
-        order = [*inspect.signature(function).parameters][skip:]
+        order = [*signatures.signature(function).parameters][skip:]
         words, is_positional = [], True
         for index, (role, parameter) in enumerate(roles.assigned):
             is_positional &= order[index] == parameter.name and role in ("name", "expression")

@@ -14,6 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
+from fuzzfarm.targets.support import signatures
 
 _ANY_JOB: Final = ("add", "add_job", "schedule", "register", "add_task")
 """The names that leave open which kind of job a method adds."""
@@ -198,7 +199,7 @@ def _with_other_callback(function: Any, roles: Binding) -> Binding:
     """Give the callback to a parameter such as `job`, or to the only one that has no role."""
     if roles.takes("callback"):
         return roles
-    for parameter in inspect.signature(function).parameters.values():
+    for parameter in signatures.signature(function).parameters.values():
         is_free = parameter.name in roles.unknown or roles.parameter("now") == parameter
         is_likely = (
             re.fullmatch(r"job|task|work|f|cb|callable|coro|\w+_(func|fn)|on_\w+", parameter.name)

@@ -9,6 +9,8 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.support import signatures
+
 _VARIADIC: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
 
@@ -86,7 +88,7 @@ def match(
     data, now
     """
     try:
-        signature = inspect.signature(function)
+        signature = signatures.signature(function)
     except (TypeError, ValueError):  # a compiled function may have no signature
         return Binding()
     parameters = [each for each in signature.parameters.values() if each.kind not in _VARIADIC]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import inspect
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -12,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit.world import surroundings
 
 USUAL: Final = ("time", "monotonic")
@@ -45,7 +45,7 @@ class ClockUse:
 def clock_parameters(function: Any) -> dict[str, str]:
     """Return the parameters whose default is a function of `time`, with that function's name."""
     try:
-        parameters = inspect.signature(function).parameters.values()
+        parameters = signatures.signature(function).parameters.values()
     except (TypeError, ValueError):  # a compiled class may have no signature
         return {}
     return {

@@ -14,6 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejection
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, binding
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.call_labels import labelled, of_callable
 from fuzzfarm.targets.toolkit import awaiting, calls, caveats, features
 from fuzzfarm.targets.toolkit.calls import Call, Ending
@@ -78,7 +79,7 @@ class Code:
     def hints(self) -> dict[str, str]:
         """The type hints as text, including those of the constructor of a method's class."""
         functions = [self.owner.__init__, self.function] if self.is_method else [self.function]
-        found = (getattr(function, "__annotations__", {}) for function in functions)
+        found = (signatures.annotations_of(function) for function in functions)
         return {name: str(hint) for hints in found for name, hint in hints.items()}
 
     def hints_of_required(self, operation: str) -> list[str]:
@@ -88,7 +89,7 @@ class Code:
         if getattr(function, "__name__", "") != operation:
             return []
         required = binding.match(function, (), leading=int(is_class or self.is_method)).unknown
-        hints = getattr(function, "__annotations__", {})
+        hints = signatures.annotations_of(function)
         return [str(hints.get(name, "")) for name in required]
 
     @property
