@@ -107,10 +107,11 @@ class Example:
     @property
     def doubt(self) -> str:
         """The reason why it shows only a possible bug, or "" for a likely one."""
+        is_stopped = self.failure.kind == "hang" and "CPU time" not in self.failure.message
+        if is_stopped and self.is_of_package:
+            return doubts.STOPPED
         if (reason := doubts.of(self.data)) or not self.is_of_package:
             return reason
-        if self.failure.kind == "hang" and "CPU time" not in self.failure.message:
-            return doubts.STOPPED
         return doubts.UNSTEADY if self.failed < self.tries else ""
 
     @property

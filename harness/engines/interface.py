@@ -256,7 +256,7 @@ class Engine:
     """A description of this engine's inputs if they cannot be exported as a stand-alone Python
     test, and otherwise empty.
     """
-    rank_fatal: Callable[[Selected, Failure, bytes], bytes] | None = None
-    """A function that adds a rank to an input whose worker has ended before it got one."""
+    rank: Callable[[Selected, Failure, bytes], bytes] | None = None
+    """A function that adds a rank to a failing input that its worker has not ranked."""
     shrink_fatal: Shrink | None = None
-    """The shrinker for such an input, if removing bytes would only damage it."""
+    """The shrinker for an input that ends its worker, if removing bytes would only damage it."""

@@ -40,6 +40,14 @@ class LeftOutCallable(TypedDict):
     reason: str
 
 
+class RecordedTests(TypedDict):
+    """The tests that ran while their calls were recorded. Skipped ones do not count."""
+
+    command: str
+    ran: int
+    passed: int
+
+
 class ApiTotals(TypedDict):
     """The part of a package's or a class's public API that a job has reached."""
 
@@ -55,6 +63,8 @@ class ApiTotals(TypedDict):
     """The number of calls from tests and examples that the job has learned from."""
     properties: tuple[str, ...]
     """The labels of the properties that it has checked."""
+    tests: NotRequired[RecordedTests]
+    """It is absent if no test has run."""
 
 
 class Trend(TypedDict):

@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 
 PREFIX = "fuzzfarm-sandbox-"
 
+RECORDER = "recorder"
+"""The job of the process that records tests. The recording itself names its blocked attempts."""
+
 
 class _Command:
     """The sandboxes of this command."""
@@ -184,7 +187,9 @@ def remove_folders(pid: int) -> None:
 
 def new_attempts() -> list[Attempt]:
     """Return the blocked attempts that no earlier call has returned."""
-    return list(_command().unread.take()) if _command.cache_info().currsize else []
+    if not _command.cache_info().currsize:
+        return []
+    return [attempt for attempt in _command().unread.take() if attempt.job != RECORDER]
 
 
 def copied_files() -> list[str]:

@@ -41,7 +41,8 @@ def brief(record: RunRecord) -> Iterator[str]:
         for job, end in zip(lanes, ends, strict=True):
             notes = dict.fromkeys(end.note.splitlines(), job) | notes
         remarks += [(job, line) for job in lanes for line in notes if notes[line] == job]
-        remarks += [(check, line.strip()) for line in packages.left_out(ends)]
+        of_package = (*packages.recorded_tests(ends), *packages.left_out(ends))
+        remarks += [(check, line.strip()) for line in of_package]
     # The results of scenarios are what their suite is run for.
     has_scenarios = any(_is_scenarios(record, job) for job in record.finished)
     yield from _tests(record.tests, is_complete=has_scenarios)

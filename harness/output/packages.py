@@ -68,11 +68,21 @@ def reach(lanes: Sequence[JobFinished]) -> Iterator[str]:
         return
     api = max(reports, key=lambda it: it["reached"])
     yield f"  reached {reached(lanes)}"
+    yield from recorded_tests(lanes)
     calls = f"{counted(api['recorded'], 'call')} in tests and examples"
     count = len(api["properties"])
     checked = f"checked {count:,} propert{'y' if count == 1 else 'ies'}"
     yield f"  learned from {calls if api['recorded'] else 'signatures'}; {checked}"
     yield from left_out(lanes)
+
+
+def recorded_tests(lanes: Sequence[JobFinished]) -> Iterator[str]:
+    """Yield a line with the number of tests from which one job has learned, if any has run."""
+    for end in lanes:
+        if end.api and (tests := end.api.get("tests")):
+            ran = counted(tests["ran"], "test")
+            yield f"  recorded {ran}, of which {tests['passed']:,} passed (`{tests['command']}`)"
+            return
 
 
 def left_out(lanes: Sequence[JobFinished]) -> Iterator[str]:

@@ -33,7 +33,8 @@ from fuzzfarm.harness.jobs.replay_evidence import gap_in, needs_of_kept
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.confirmation.findings import Findings
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
 from fuzzfarm.harness.support.exit_status import BROKEN

@@ -14,7 +14,8 @@ from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.confirmation.culprit_search import Names
 from fuzzfarm.harness.runs.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symptom
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.workers.timing.activities import Activity
 from fuzzfarm.targets.frontends.pytest.stored import stored

@@ -12,8 +12,8 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint as fingerprint_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.runs.confirmation.findings import Findings
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Verdict
 from fuzzfarm.harness.runs.confirmation.resource_growth import Growth
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
@@ -124,8 +124,8 @@ class FailureIntake:
             return
         job, fingerprint, failure, data, recent = occurrence
         # In `fuzz diff`, as in the gate, the base decides whether a failure counts.
-        if job.engine.rank_fatal and failure.kind in ("death", "memory") and not job.comparison:
-            data = job.engine.rank_fatal(job.selected, failure, data)
+        if job.engine.rank and not job.comparison:
+            data = job.engine.rank(job.selected, failure, data)
         self._findings.suspect(job, fingerprint, failure, data, recent)
 
     def release(self, jobs: Sequence[RunningJob]) -> Iterator[None]:

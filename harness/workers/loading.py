@@ -75,6 +75,8 @@ class Loaded:
     """A function that reduces a suite to one of `Spec.test_files`."""
     failed_imports: Callable[[], Mapping[str, str]] = dict
     """A function that returns the cause and the fix for a package that mostly fails to import."""
+    inspect_all: Callable[[], Mapping[str, str]] = dict
+    """A function that inspects each callable as a run does, and returns the errors by name."""
     unguided: str = ""
     """Hypothesis's version with the cause and the fix, if the engine cannot guide it."""
     explainer: str | None = None

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
+
 MAX_MESSAGE = 300
 """The maximum length of another program's error message when it is quoted in one of ours."""
+
+LONGEST_SUMMARY = 300
 
 
 class FarmError(Exception):
@@ -41,3 +45,14 @@ def one_line(error: BaseException) -> str:
     """Return the message of an exception on one line, truncated if it is long."""
     text = " ".join(str(error).split())
     return text if len(text) <= MAX_MESSAGE else text[: MAX_MESSAGE - 1] + "…"
+
+
+def summary(error: BaseException) -> str:
+    """Return the class of a foreign error with the beginning of its message."""
+    text = type(error).__name__
+    with contextlib.suppress(Exception):  # its `__str__` is foreign code, too
+        if isinstance(error, SyntaxError):
+            text += f": {error.msg}"
+        elif str(error):
+            text += f": {one_line(error)}"
+    return text[:LONGEST_SUMMARY]

@@ -69,6 +69,17 @@ def grounds_of(data: bytes, doubt: str) -> Grounds:
     return Grounds(rules, weakness=min(weakness, _WEAKEST) if weakness > 0 else UNRANKED)
 
 
+def without_rank(data: bytes) -> bytes:
+    """Return an input whose last program has lost its rank, which was about another failure."""
+    record = _record(data)
+    if record.keys().isdisjoint(("doubt", "grounds")):
+        return data
+    kept = {key: value for key, value in record.items() if key not in ("doubt", "grounds")}
+    last = json.dumps(kept, separators=(",", ":")).encode()
+    earlier = input_sequences.split(data)[:-1]
+    return input_sequences.joined([*earlier, last]) if earlier else last
+
+
 def property_of(data: bytes) -> str:
     """Return a text that identifies the property which a program checks, or ""."""
     match _record(data).get("law"):

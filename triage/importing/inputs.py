@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes.store import identified
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.runs.confirmation.reproduction import TRIES
+from fuzzfarm.harness.runs.confirmation.suspects import TRIES
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Registry

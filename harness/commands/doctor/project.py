@@ -8,11 +8,12 @@ import dataclasses
 import pathlib
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.commands.doctor import servers, toolchains
-from fuzzfarm.harness.jobs import single_task
+from fuzzfarm.harness.engines.programs.recordings import of_few_tests
+from fuzzfarm.harness.jobs import recordings, single_task
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prerequisites import Prerequisite, of_error
@@ -60,6 +61,14 @@ class _Outcome:
     error: FarmError | None = None
     failed_imports: str = ""
     unguided: str = ""
+    uninspectable: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    failed_setup: str = ""
+    """A Hypothesis test whose fixtures fail, with the error."""
+
+    @property
+    def problem(self) -> str:
+        """The reason why a run of the job would end with exit code 3, or ""."""
+        return self.failed_imports or self.failed_setup
 
 
 def of_project(registry: Registry) -> tuple[list[Prerequisite], set[str]]:
@@ -183,15 +192,35 @@ def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Prerequisite]:
     """Return one finding for all targets of a kind that are ready, and one for each other."""
     outcomes = _outcomes(jobs)
     failed = {
-        _name(job): outcome.error or FarmError(outcome.failed_imports)
+        _name(job): outcome.error or FarmError(outcome.problem)
         for job, outcome in zip(jobs, outcomes, strict=True)
-        if outcome.error or outcome.failed_imports
+        if outcome.error or outcome.problem
     }
     ready = [name for name in dict.fromkeys(map(_name, jobs)) if name not in failed]
     summary = [Prerequisite(kind, "ok", _listed(ready), required=True)] if ready else []
     unguided = sorted({outcome.unguided for outcome in outcomes} - {""})
     summary += (Prerequisite("hypothesis", "broken", detail) for detail in unguided)
+    for job, outcome in zip(jobs, outcomes, strict=True):
+        if _name(job) not in failed and front_ends.is_of_package(job.name):
+            summary += _of_package(job, outcome)
     return [*summary, *(of_error(name, error) for name, error in failed.items())]
+
+
+def _of_package(item: Selected, outcome: _Outcome) -> Iterator[Prerequisite]:
+    """Report what a run of a package would leave out, and whether its tests can be recorded."""
+    package = _name(item)
+    if errors := outcome.uninspectable:
+        name, reason = next(iter(errors.items()))
+        more = f", and {len(errors) - 1:,} more" if len(errors) > 1 else ""
+        yield Prerequisite(package, "broken", f"a run leaves out {name}, which {reason}{more}")
+    if item.version:
+        return
+    recording = of_few_tests(recordings.request_of(_job(item)))
+    for problem in recording.problems:
+        yield Prerequisite(f"tests of {package}", "broken", problem)
+    if (totals := recording.totals) and totals.passed and not recording.problems:
+        detail = f"{totals.passed} of {totals.ran} tried tests pass: {totals.command}"
+        yield Prerequisite(f"tests of {package}", "ok", detail, required=True)
 
 
 @progress.phase("loading the project's code")

@@ -19,20 +19,20 @@ if TYPE_CHECKING:
 WORKER = "fuzzfarm.harness.engines.programs.worker"
 
 
-def _rank_fatal(selected: Selected, failure: Failure, data: bytes) -> bytes:
-    from fuzzfarm.harness.engines.programs import fatal_programs  # few runs need it
+def _rank(selected: Selected, failure: Failure, data: bytes) -> bytes:
+    from fuzzfarm.harness.engines.programs import reported_programs  # few runs need it
     from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 
     package = ""
     if front_ends.is_of_package(selected.name):
         package = FunctionSettings.of_subject(selected.subject).module
-    return fatal_programs.ranked(data, failure, package)
+    return reported_programs.ranked(data, failure, package)
 
 
 def _shrink_fatal(data: bytes, fails: Callable[[bytes], bool]) -> None:
-    from fuzzfarm.harness.engines.programs import fatal_programs
+    from fuzzfarm.harness.engines.programs import reported_programs
 
-    fatal_programs.shrink(data, fails)
+    reported_programs.shrink(data, fails)
 
 
 ENGINE = dataclasses.replace(
@@ -42,7 +42,7 @@ ENGINE = dataclasses.replace(
     inputs=InputFormat("programs"),
     reproducer=reproducer,
     capabilities=Capabilities(learns_from_tests=True),
-    rank_fatal=_rank_fatal,
+    rank=_rank,
     shrink_fatal=_shrink_fatal,
     forking=Forking(WORKER, "fuzzfarm.harness.engines.programs.loader:load_programs"),
 )

@@ -97,7 +97,7 @@ def _members_by_module(calls: Calls) -> dict[str, list[Member]]:
     for member in calls.targets:
         top = member.function if member.owner is None else member.owner
         by_object[id(top)].append(member)
-        definers = (getattr(thing, "__module__", "") for thing in (top, member.function))
+        definers = (thing.__module__ for thing in (top, member.function) if calls.api.is_own(thing))
         for name in {member.name.partition(":")[0], *definers}:
             found[name].append(member)
     for name, module in calls.api.modules:

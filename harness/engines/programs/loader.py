@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import random
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.programs import failed_imports, stored_signatures
@@ -11,6 +12,7 @@ from fuzzfarm.harness.workers import confinement, stored_values
 from fuzzfarm.harness.workers.instrumentation import variants
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.kinds import Programs
 from fuzzfarm.targets.toolkit.references import load
@@ -49,7 +51,24 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
         values_of=texts.values_of,
         has_words=_has_words,
         failed_imports=functools.partial(failed_imports.problems_of, calls),
+        inspect_all=functools.partial(_inspect_all, calls),
     )
+
+
+def _inspect_all(calls: Calls) -> dict[str, str]:
+    # Replays load this module too, and need none of the search.
+    from fuzzfarm.harness.engines.programs.model import mixins
+    from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge
+    from fuzzfarm.harness.engines.programs.search.mutations import Mutations
+    from fuzzfarm.harness.engines.programs.search.scalars import Scalars
+
+    rng = random.Random(0)
+    knowledge = Knowledge(calls, rng)
+    mixins.leave_out(knowledge, ())
+    mutations = Mutations(knowledge, Scalars(rng, knowledge.texts), rng)
+    for known in knowledge.targets:
+        mutations.new_call(known)
+    return calls.api.uninspectable
 
 
 def _has_words(data: bytes) -> bool:

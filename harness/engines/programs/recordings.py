@@ -21,6 +21,7 @@ from fuzzfarm.targets.toolkit.kinds import Subject
 
 LONGEST_TEXT: Final = 2000
 MOST_NAMED: Final = 3
+FEW_TESTS: Final = 12
 TRACING_FACTOR: Final = 3
 """The multiple of `record-seconds` that tests get while they are traced."""
 
@@ -47,9 +48,19 @@ def of_ordinary_tests(request: RecordingRequest, log: pathlib.Path) -> stored.Re
     if found is None:
         return stored.Recording()
     _, task = found
-    if not task["tests"]:
+    if not task["root"]:
         task |= sources.in_project(request.subject.instrument[0])
-    task |= {"edited": (), "arcs": str(log), "seconds": TRACING_FACTOR * task["seconds"]}
+    task |= {"arcs": str(log), "seconds": TRACING_FACTOR * task["seconds"]}
+    return stored.parse(_new_lines(request, task))
+
+
+def of_few_tests(request: RecordingRequest) -> stored.Recording:
+    """Return a new recording of a few tests from all over the suite, which shows if they work."""
+    found = sources.of(request.subject, request.version)
+    if found is None or not found[1]["root"]:
+        return stored.Recording()
+    _, task = found
+    task |= {"wishes": {"most_tests": FEW_TESTS}, "omits_examples": True}
     return stored.parse(_new_lines(request, task))
 
 
@@ -68,7 +79,7 @@ def current_file(
     if found is None:
         return ""
     digest, task = found
-    task["edited"] = edited
+    task["wishes"] = {"edited": edited}
     package, project = request.subject.instrument[0], _project_of(task)
     stem = f"{package}-{release}"
     if edited:  # whether a test passes depends on the code, too
@@ -94,7 +105,7 @@ def current_file(
 
 
 def _project_of(task: dict[str, Any]) -> str:
-    if task["tests"]:
+    if task["root"]:
         return str(task["root"])
     return masking.current().local.project
 
@@ -105,6 +116,8 @@ def _new_lines(request: RecordingRequest, task: dict[str, Any]) -> list[bytes]:
     lines = [line + b"\n" for line in output.data.split(b"\n")]
     # Tests and examples write at the same time. With the tests first, the order is fixed.
     lines.sort(key=lambda line: not line.endswith(b'tests"}\n'))
+    totals = [line for line in lines if _is_totals(line)]
+    lines = [line for line in lines if not _is_totals(line)] + totals[-1:]
     if output.problem:
         lines.append(stored.line(problem=output.problem))
     return _shareable(lines, _project_of(task))
@@ -121,6 +134,10 @@ def _is_outdated(lines: Sequence[bytes], project: str) -> bool:
 def _summary(lines: Iterable[bytes]) -> stored.Recording:
     """Return the problems and the read files of a recording, without parsing its calls."""
     return stored.parse(line for line in lines if _is_problem(line) or _is_read(line))
+
+
+def _is_totals(line: bytes) -> bool:
+    return line.startswith(b'{"totals"') and line.endswith(b"]}\n")
 
 
 def _is_read(line: bytes) -> bool:

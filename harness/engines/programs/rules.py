@@ -77,6 +77,7 @@ class Rule(enum.Enum):
     MIXED_TYPES = Effect.MISUSE, "{name} may not take a value of type {kind} here"
     OTHER_STATE = Effect.UNUSUAL, "the call may need an object in another state"
     UNPREPARED = Effect.SLIGHT, "a test makes such a call, but may prepare more for it"
+    NOT_JUDGED = Effect.GUESS, "no rule has judged it, as happens with an error in a thread"
     EXPECTED_ERROR = Effect.REJECTION, "a test expects the error, or the code raises it on purpose"
     ENVIRONMENT = Effect.REJECTION, "the error comes from the environment"
     SHARED_ERROR = Effect.REJECTION, "the standard container fails in the same way"

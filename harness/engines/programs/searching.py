@@ -19,16 +19,18 @@ from fuzzfarm.harness.engines.byte_mutation.scheduler import Strategy
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
 from fuzzfarm.harness.engines.programs.model import mixins
 from fuzzfarm.harness.engines.programs.model.extension_points import functions_in
+from fuzzfarm.harness.engines.programs.ranking import program_doubts
+from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
 from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.workers import confinement, lifecycle
+from fuzzfarm.harness.workers import confinement, lifecycle, uncaught_errors
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.instrumentation import late_imports, variants
 from fuzzfarm.harness.workers.protocol.messages import InternalError, Over
-from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
@@ -64,6 +66,7 @@ class ProgramsWorker(AtherisWorker):
             self._search.guard(self._rests.guarded)
         confinement.also_on_block(session.blocked)
         self._uncalled: str | None = None
+        self._totals: stored.Totals | None = None
         self._is_report_due, self._next_report_s = False, 0.0
         self._branches()  # the first count is too slow for the handler of SIGTERM
 
@@ -86,7 +89,10 @@ class ProgramsWorker(AtherisWorker):
 
     def _execute(self, data: bytes, _subject: object) -> ExecutionOutcome | None:
         try:
-            return self._session.execute(data)
+            outcome = self._session.execute(data)
+            if uncaught_errors.noted and self._session.judge.standard is Standard.PACKAGE:
+                return self._failed_elsewhere(data)
+            return outcome
         except (Hang, MemoryError, Interrupted):  # it has hit the search itself
             if not data.startswith(HEAD):
                 raise
@@ -94,12 +100,22 @@ class ProgramsWorker(AtherisWorker):
         except Exception as error:
             if isinstance(error, FarmError) or not data.startswith(HEAD):
                 raise
+            if self._session.blames_inspection(error):
+                return ExecutionOutcome.IGNORED
             self._channel.send(InternalError(traceback.format_exc()))
             os._exit(lifecycle.INTERNAL_ERROR)
 
     def _failed(self, error: BaseException, data: bytes) -> ExecutionOutcome:
         self._executor.recent.clear()  # a failure that needs earlier programs is not worth a report
         return self._executor.failed(error, data)
+
+    def _failed_elsewhere(self, data: bytes) -> ExecutionOutcome:
+        """Report the error of a thread or a task, so that it hides no input with evidence."""
+        error = uncaught_errors.noted[0]
+        uncaught_errors.noted.clear()
+        if (program := loads(data)) is not None:
+            data = dumps(program_doubts.with_verdict(program, program_doubts.NOT_JUDGED))
+        return self._failed(error, data)
 
     def _subject(self) -> Subject:
         subject = super()._subject()
@@ -138,6 +154,7 @@ class ProgramsWorker(AtherisWorker):
         recording = stored.Recording()
         if file.is_file():
             recording = stored.parse(file.read_bytes().split(b"\n"))
+        self._totals = recording.totals
         if self._calls.settings.is_package:
             mixins.leave_out(self._session.knowledge, (call.program for call in recording.calls))
         self._learn(recording)
@@ -189,6 +206,12 @@ class ProgramsWorker(AtherisWorker):
         listed = knowledge.target_key(name)
         return listed != name and listed in knowledge.left_out
 
+    def _tests(self) -> dict[str, Any]:
+        totals = self._totals
+        if totals is None or not totals.ran:
+            return {}
+        return {"tests": {"command": totals.command, "ran": totals.ran, "passed": totals.passed}}
+
     def _api(self) -> dict[str, Any] | None:
         if self._calls.is_single:
             return None
@@ -200,6 +223,7 @@ class ProgramsWorker(AtherisWorker):
             for name, reason in [*knowledge.left_out.items()]
             if not self._is_repeated(name)
         }
+        left_out |= self._calls.api.uninspectable
         for module, error in self._calls.api.unimportable.items():
             left_out[module] = f"cannot be imported ({error})"
         return {
@@ -209,5 +233,6 @@ class ProgramsWorker(AtherisWorker):
             "reached": len(reached - left_out.keys()),
             "branches": self._branches(),
             "recorded": knowledge.recorded,
+            **self._tests(),
             "properties": sorted(self._session.properties.learned),
         }

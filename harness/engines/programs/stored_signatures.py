@@ -16,6 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     loads,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit import caveats
 
 _Parameter = inspect.Parameter
@@ -47,7 +48,7 @@ def _parameters(step: Step, calls: Calls) -> list[_Parameter]:
         if calls.signature is not None and step.name == calls.targets[0].name:
             return [_Parameter(name, _Parameter.POSITIONAL_ONLY) for name in calls.oracle_names()]
         function = calls.runner.builder.resolve(step.name)
-        found = list(inspect.signature(function).parameters.values())
+        found = list(signatures.signature(function).parameters.values())
     except Exception:  # an import may raise anything, and running the program reports that
         return []
     if step.kind == INHERITED or (step.kind == METHOD and inspect.ismethod(function)):

@@ -34,7 +34,7 @@ _FIELDS: Final = ("difference", "direction", "message", "title", "location", "hu
 
 
 def edited_tests(pair: Pair) -> list[str]:
-    """Return the tests whose code, tables or data files have changed, in the form for `Suite`."""
+    """Return the tests whose code, tables or data files have changed, in the form of `Wishes`."""
     changes = pair.base.changes
     if changes is None:
         return ["*"]  # a release has no tests to compare with
@@ -51,10 +51,6 @@ def passing_on_base(job: Job, base: Side, edited: Sequence[str]) -> set[str]:
     if found is None:
         return set()
     task, folder = found[1], pathlib.Path(job.comparison)
-    tests = task["tests"]
-    if "*" not in edited:
-        edited_files = {test.rpartition("::")[0] for test in edited}
-        tests = [file for file in tests if os.path.realpath(file) in edited_files]
     spec, spec_file = read(pathlib.Path(base.spec)), folder / "tests-spec.json"
     dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox)).write(spec_file)
     # The tests read their data files from the working tree.
@@ -62,7 +58,7 @@ def passing_on_base(job: Job, base: Side, edited: Sequence[str]) -> set[str]:
     version = start(side, folder / "log.txt", program=tests_on_base.__name__)
     try:
         version.answer()
-        version.ask((tests, task["root"], [*edited], task["seconds"]), task["seconds"] + GRACE_S)
+        version.ask((task, [*edited]), task["seconds"] + GRACE_S)
         answer = version.answer()
     except FarmError:  # tests that cannot run do not pass
         return set()

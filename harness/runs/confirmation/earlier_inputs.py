@@ -16,8 +16,9 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation import open_crashes, rechecks
 from fuzzfarm.harness.runs.confirmation.recurrences import Recurrences
-from fuzzfarm.harness.runs.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.confirmation.stored_crashes import StoredCrashes
+from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, Suspect, Verdict
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import REPLAY_PASSED, Owed
 from fuzzfarm.targets.toolkit.caveats import Kind

@@ -43,13 +43,8 @@ from fuzzfarm.harness.runs.confirmation.known_failures import (
     advice_to_minimize,
     failure_with_cause,
 )
-from fuzzfarm.harness.runs.confirmation.reproduction import (
-    UNSEEN,
-    ReplayPurpose,
-    Suspect,
-    Trials,
-    Verdict,
-)
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, ReplayPurpose, Suspect, Verdict
 from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.failure_recorder import recorded_values

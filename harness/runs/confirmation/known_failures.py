@@ -10,7 +10,7 @@ from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.confirmation.reproduction import Verdict
+from fuzzfarm.harness.runs.confirmation.suspects import Verdict
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.toolkit import input_sequences
 

@@ -9,7 +9,8 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.confirmation import open_crashes
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 
 
 @dataclasses.dataclass(slots=True)

@@ -18,13 +18,8 @@ from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
 from fuzzfarm.harness.jobs.witness_replays import FailedInput, further_inputs
 from fuzzfarm.harness.runs.confirmation import rechecks
-from fuzzfarm.harness.runs.confirmation.reproduction import (
-    UNSEEN,
-    ReplayPurpose,
-    Suspect,
-    Trials,
-    Verdict,
-)
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, ReplayPurpose, Suspect, Verdict
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 

@@ -16,7 +16,8 @@ from fuzzfarm.harness.crashes.examples import with_witnesses
 from fuzzfarm.harness.crashes.witnesses import Witness
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.confirmation.known_failures import Known
-from fuzzfarm.harness.runs.confirmation.reproduction import ReplayPurpose, Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import ReplayPurpose, Suspect, Verdict
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.further_inputs import MOST
 from fuzzfarm.harness.workers.protocol.messages import FurtherInput

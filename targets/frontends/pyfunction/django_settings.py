@@ -61,10 +61,16 @@ def import_folder(root: pathlib.Path, settings: str) -> pathlib.Path:
     if is_script(settings):
         return (root / settings).parent
     path = settings.replace(".", "/")
-    for folder in set_up_folders(root):
+    # The library itself may have a module `settings`, which is not at the top of the search path.
+    for folder in sorted(set_up_folders(root), key=lambda one: not _is_start(one, root)):
         if any(os.path.lexists(folder / f"{path}{end}") for end in (".py", "/__init__.py")):
             return folder
     return root
+
+
+def _is_start(folder: pathlib.Path, root: pathlib.Path) -> bool:
+    """Return whether a folder is one in which a command of the project may start."""
+    return folder == root or (folder / "manage.py").is_file() or bool(runners_in(folder))
 
 
 def set_up_folders(root: pathlib.Path) -> list[pathlib.Path]:
@@ -75,6 +81,11 @@ def set_up_folders(root: pathlib.Path) -> list[pathlib.Path]:
     inner = (folder for child in children for folder in _children(child))
     of_tests = (folder for folder in inner if "test" in str(folder.relative_to(root)))
     return [root, *children, *of_tests]
+
+
+def runners_in(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Return the scripts in a folder that are named like a runner of tests."""
+    return sorted(path for path in folder.glob("*test*") if _RUNNER.fullmatch(path.name))
 
 
 def _has_django() -> bool:
@@ -96,7 +107,7 @@ def _sources(root: pathlib.Path) -> Iterator[pathlib.Path]:
         return
     folders = set_up_folders(root)
     for folder in (*folders, root / "scripts"):
-        yield from sorted(path for path in folder.glob("*test*") if _RUNNER.fullmatch(path.name))
+        yield from runners_in(folder)
     for folder in (root, root / "tests", root / "test"):
         yield from (folder / "conftest.py", folder / "__init__.py")
     yield from (root / name for name in (*_TASK_FILES, "manage.py"))

@@ -64,18 +64,27 @@ def evaluated(annotation: object, namespace: dict[str, Any]) -> Any:
 
 def members(hint: Any) -> list[Any]:
     """Return the alternatives of a union, without aliases and metadata."""
-    origin, inner = typing.get_origin(hint), typing.get_args(hint)
+    try:
+        inner = _alternatives(hint)
+        if inner is None:
+            return [Any if hint is object or isinstance(hint, typing.ForwardRef) else hint]
+        return [member for one in inner for member in members(one)]
+    except Exception:  # aliases and bounds are evaluated only now, and may name what is not there
+        return [Any]
+
+
+def _alternatives(hint: Any) -> tuple[Any, ...] | None:
+    """Return the hints that another one stands for, or None if it stands for itself."""
+    origin = typing.get_origin(hint)
     if origin is typing.Annotated:
-        inner = inner[:1]
-    elif isinstance(hint, typing.TypeVar):
-        inner = hint.__constraints__ or (hint.__bound__ or Any,)
-    elif isinstance(hint, typing.NewType):
-        inner = (hint.__supertype__,)
-    elif type(hint).__name__ == "TypeAliasType":
-        inner = (hint.__value__,)
-    elif origin not in (typing.Union, types.UnionType):
-        return [Any if hint is object or isinstance(hint, typing.ForwardRef) else hint]
-    return [member for one in inner for member in members(one)]
+        return typing.get_args(hint)[:1]
+    if isinstance(hint, typing.TypeVar):
+        return hint.__constraints__ or (hint.__bound__ or Any,)
+    if isinstance(hint, typing.NewType):
+        return (hint.__supertype__,)
+    if type(hint).__name__ == "TypeAliasType":
+        return (hint.__value__,)
+    return typing.get_args(hint) if origin in (typing.Union, types.UnionType) else None
 
 
 def is_open(hint: Any) -> bool:

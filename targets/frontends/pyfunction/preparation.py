@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import importlib.util
-import inspect
 import os
 import pathlib
 import re
@@ -16,6 +15,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.django_settings import VARIABLE
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.user_code import project_root
 
@@ -64,6 +64,12 @@ def set_up(project: str, django: str, conftests: Sequence[str]) -> None:
         ) from error
 
 
+def announce_settings(project: str, django: str, conftests: Sequence[str]) -> None:
+    """Name Django's settings for a test command, as tox or the developer's shell would."""
+    if django and not (conftests or django_settings.is_script(django)):
+        _choose_settings(pathlib.Path(project), django)
+
+
 def _is_configured() -> bool:
     return "django.conf" in sys.modules and bool(sys.modules["django.conf"].settings.configured)
 
@@ -108,4 +114,4 @@ def _configure(file: pathlib.Path, project: str) -> None:
         "pytest_configure"
     )
     if callable(hook):
-        hook(*(_NoOptions() for _ in inspect.signature(hook).parameters))
+        hook(*(_NoOptions() for _ in signatures.signature(hook).parameters))

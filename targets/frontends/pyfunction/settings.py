@@ -49,6 +49,7 @@ class FunctionSettings(Settings):
     skip: Sequence[str] = ()
     false_properties: Sequence[str] = ()
     record_seconds: float = 0.0
+    test_command: str = ""
     """See `PackageSettings`."""
     settings_folder: str = ""
     """The folder of the project whose settings name callables."""
@@ -71,6 +72,8 @@ class PackageSettings:
     """The labels of the properties that need not hold."""
     record_seconds: float = 10.0
     """The time for which the tests may run while they are recorded. With 0, they do not run."""
+    test_command: str = ""
+    """The command that runs the tests, if the project's files do not show it."""
 
 
 def of_project() -> dict[str, Any]:

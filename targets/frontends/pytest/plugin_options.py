@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from typing import Any, Final
 
@@ -47,6 +48,23 @@ def drop_dispensable(arguments: list[str], parser: Any) -> None:
             kept.append(word)
         expects_value = False
     arguments[:] = kept
+
+
+def drop_unknown(arguments: list[str], parser: Any) -> list[str]:
+    """Remove all options that pytest's parser does not know, and return their names."""
+    unknown = parser.parse_known_and_unknown_args(arguments)[1]
+    kept, names, may_be_value = [], [], False
+    for word in arguments:
+        is_option = word.startswith("-")
+        if is_option and word in unknown:
+            names.append(word.partition("=")[0])
+            may_be_value = "=" not in word
+            continue
+        if is_option or not may_be_value or os.path.lexists(word.partition("::")[0]):
+            kept.append(word)
+        may_be_value = False
+    arguments[:] = kept
+    return names
 
 
 def with_advice(message: str) -> str:

@@ -102,6 +102,15 @@ def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_p
 
 
 @pytest.mark.integration
+def test_the_doctor_sets_up_the_fixtures_of_hypothesis_tests(project):
+    fixture = "import pytest\n@pytest.fixture\ndef english(): raise OSError('no locale')\n"
+    test = TEST.format("json").replace("(text)", "(english, text)")
+    project("", {"conftest.py": fixture, "test_a.py": test})
+    code, (line,) = examined()
+    assert (code, "test_a.py::test_text: setup failed: no locale" in line) == (3, True), line
+
+
+@pytest.mark.integration
 def test_each_kind_of_python_code_reports_its_missing_import(project):
     target = (
         "from fuzzfarm import Fuzz, Subject, Target\n"

@@ -83,12 +83,14 @@ def candidates(knowledge: Knowledge) -> Iterator[PossibleProperty]:
     returning = [known for known in knowledge.callables() if known.returns]
     functions = _unary_functions(returning)
     for kind in [*knowledge.makers]:
-        name = knowledge.api.name_of(kind)
-        if name and not hasattr(kind, "__next__") and _has_code(kind):
-            members = knowledge.of_class(kind)
-            yield from _of_objects(kind, name, knowledge)
-            yield from _round_trips(kind, name, functions, members)
-            yield from _of_methods(kind, members)
+        if (name := knowledge.api.name_of(kind)) is None:
+            continue
+        with knowledge.inspecting(name):
+            if not hasattr(kind, "__next__") and _has_code(kind):
+                members = knowledge.of_class(kind)
+                yield from _of_objects(kind, name, knowledge)
+                yield from _round_trips(kind, name, functions, members)
+                yield from _of_methods(kind, members)
     for first in functions:
         yield from _inverses(first, functions)
     for known in returning:

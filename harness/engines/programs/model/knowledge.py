@@ -15,7 +15,7 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.engines.programs.model import extension_points, screening, signatures
 from fuzzfarm.harness.engines.programs.model.signatures import Signature
 from fuzzfarm.harness.engines.programs.model.sites import File, ValueSite, is_container, is_wrapper
-from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Member
+from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Inspection, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     APPLY,
     BYTES,
@@ -166,9 +166,20 @@ class Knowledge:
         if calls.signature is not None:
             self.targets[0].signature = Signature(calls.signature, 0)
 
+    def inspecting(self, name: str) -> Inspection:
+        """Return the context in which to look at a callable, which is left out after an error."""
+
+        def leave_out(reason: str) -> None:
+            self._forbid(name, self.api.uninspectable.setdefault(name, reason))
+
+        return Inspection(leave_out)
+
     def _screen(self, member: Member) -> None:
-        if self._calls.is_single or member.function is None:
-            return
+        if not (self._calls.is_single or member.function is None):
+            with self.inspecting(member.name):
+                self._leave_out_if_unsafe(member)
+
+    def _leave_out_if_unsafe(self, member: Member) -> None:
         if self._calls.skipped.covers(member.name):
             self.leave_out(member.name, SKIPPED)
         elif self._calls.settings.is_package and screening.is_command(member):
@@ -247,14 +258,16 @@ class Knowledge:
 
     def _signature(self, member: Member) -> Signature:
         function = member.function
-        shared = getattr(function, "__func__", function)
-        if id(shared) not in self._signatures or function is None:
-            declared = signatures.without_parameters if member.kind == GET else function
-            self._signatures[id(shared)] = (
-                shared,
-                signatures.signature_of(declared, int(member.kind != CALL)),
-            )
-        return self._signatures[id(shared)][1]
+        with self.inspecting(member.name):
+            shared = getattr(function, "__func__", function)
+            if id(shared) not in self._signatures or function is None:
+                declared = signatures.without_parameters if member.kind == GET else function
+                self._signatures[id(shared)] = (
+                    shared,
+                    signatures.signature_of(declared, int(member.kind != CALL)),
+                )
+            return self._signatures[id(shared)][1]
+        return Signature(signatures.without_parameters, 0)
 
     def of(self, step: Step) -> KnownCallable:
         """Return the record of a step's callable."""
@@ -398,7 +411,8 @@ class Knowledge:
         if is_generated:
             self._keep(known.generated, sample, MOST_SAMPLES // 2)
         if result in (types.FunctionType, functools.partial):
-            self._notice_function(sample.program)
+            with self.inspecting(f"{step.name}()"):
+                self._notice_function(sample.program)
         if last < LONGEST_MAKER:
             self._add_maker(sample, last)
             if known.offset and step.arguments[0][0] == REF:

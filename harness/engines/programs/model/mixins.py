@@ -11,13 +11,13 @@ import functools
 import itertools
 import re
 import types
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.programs.model.extension_points import functions_in
 from fuzzfarm.harness.engines.programs.model.knowledge import MIXIN, Knowledge
 from fuzzfarm.harness.engines.programs.model.shared_state import instructions
-from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, Program
 
 _MIXIN: Final = re.compile(r"(?i)mix-?in(?!g)")
@@ -36,22 +36,24 @@ class _Uses(NamedTuple):
 def leave_out(knowledge: Knowledge, tested: Iterable[Program]) -> None:
     """Never use a package's mixins alone, unless its tests do. Subclasses keep the methods."""
     names = {step.name for program in tested for step in program.steps if step.kind == CALL}
-    for name in _unusable(knowledge.api, names):
-        knowledge.leave_out(name, MIXIN)
+    for member in [*knowledge.api.members.values()]:
+        with knowledge.inspecting(member.name):
+            if member.name not in names and isinstance(member.function, type):
+                for name in _unusable(member, knowledge.api):
+                    knowledge.leave_out(name, MIXIN)
 
 
-def _unusable(api: Api, tested: Container[str]) -> Iterator[str]:
-    """Yield the names of the mixins that are not `tested`, and of methods that no class gets."""
-    for member in api.members.values():
-        kind = member.function
-        if not isinstance(kind, type) or member.name in tested or not _is_mixin(kind, api):
-            continue
-        yield member.name
-        if not _subclasses(kind, api):
-            for method in api.of_class(kind):
-                is_static = isinstance(vars(method.definer)[method.attribute], staticmethod)
-                if method.definer is kind and not is_static:
-                    yield method.name
+def _unusable(constructor: Member, api: Api) -> Iterator[str]:
+    """Yield the name of a class if it is a mixin, and those of its methods that no class gets."""
+    kind = constructor.function
+    if not _is_mixin(kind, api):
+        return
+    yield constructor.name
+    if not _subclasses(kind, api):
+        for method in api.of_class(kind):
+            is_static = isinstance(vars(method.definer)[method.attribute], staticmethod)
+            if method.definer is kind and not is_static:
+                yield method.name
 
 
 def _is_mixin(kind: type, api: Api) -> bool:

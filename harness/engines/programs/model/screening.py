@@ -19,6 +19,7 @@ from fuzzfarm.harness.engines.programs.model.shared_state import is_self_contain
 from fuzzfarm.harness.workers.instrumentation.variants import plain_code
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.inventory.roles import names_program
 from fuzzfarm.targets.support.inventory.signs import Signs
 
@@ -71,7 +72,7 @@ def _is_plain(member: Member) -> bool:
     """Return whether a function only computes with its arguments, which are no command line."""
     if member.kind != CALL or not is_self_contained(member.function):
         return False
-    parameters = inspect.signature(member.function).parameters
+    parameters = signatures.signature(member.function).parameters
     return bool(parameters) and not any(name.startswith("arg") for name in parameters)
 
 

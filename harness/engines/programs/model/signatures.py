@@ -13,6 +13,7 @@ from fuzzfarm.harness.engines.programs.model.sites import EMPTY, ValueSite
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.arguments import is_hazardous
 from fuzzfarm.targets.frontends.pyfunction.callee import Parameter, namespace_of
+from fuzzfarm.targets.support import signatures
 
 _TYPES: Final = re.compile(r"\b(str|int|float|bool|bytes|list|dict|tuple|set)(?:ing|eger|ean)?\b")
 _QUOTED: Final = re.compile(r"""(?<!\w)(["'])([\w.+-]{1,24})\1""")
@@ -33,7 +34,7 @@ class Signature:
         self.is_hidden = False
         """Whether the function does not show its parameters."""
         try:
-            declared = [*inspect.signature(function).parameters.values()]
+            declared = [*signatures.signature(function).parameters.values()]
         except (TypeError, ValueError):  # a function in C may have no signature
             declared, self.is_hidden = [], True
         if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:
@@ -126,6 +127,7 @@ def _site(
     if hint is EMPTY and declared.kind is not declared.VAR_POSITIONAL:
         hint = _documented_type(paragraphs)
     site = ValueSite(declared.name, hint, declared.default, is_main)
+    site.knows(site.is_option)  # an odd default or hint must fail now, and not during the search
     if declared.default is not EMPTY and not is_main:
         quoted = (word for paragraph in paragraphs for _, word in _QUOTED.findall(paragraph[0]))
         site.words = [*dict.fromkeys(quoted)]

@@ -31,6 +31,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     tag_of,
     within,
 )
+from fuzzfarm.targets.support import signatures
 
 EMPTY: Final = inspect.Parameter.empty
 ITEM, KEY, VALUE = "item", "key", "value"
@@ -169,11 +170,16 @@ class ValueSite:
     def child(self, role: object) -> ValueSite:
         """Return the site of the items, keys or values, or that of a pair of a role and a key."""
         if role not in self._children:
-            inner = [part for member in self.members for part in _inner(member, role)]
-            hint = typing.Union[tuple(inner)] if inner else EMPTY  # noqa: UP007 - it takes a tuple
-            name = role[0] if isinstance(role, tuple) else role
-            self._children[role] = ValueSite(str(name), hint, parent=self)
+            name = str(role[0] if isinstance(role, tuple) else role)
+            try:
+                self._children[role] = ValueSite(name, self._inner_hint(role), parent=self)
+            except Exception:  # the arguments of a hint can be any objects
+                self._children[role] = ValueSite(name, parent=self)
         return self._children[role]
+
+    def _inner_hint(self, role: object) -> Any:
+        inner = [part for member in self.members for part in _inner(member, role)]
+        return typing.Union[tuple(inner)] if inner else EMPTY  # noqa: UP007 - it takes a tuple
 
     def inner(self, container: Value, index: int) -> ValueSite:
         """Return the site of the element at an index of a container's value."""
@@ -268,7 +274,7 @@ def fields_of(hint: Any) -> dict[str, Any]:
     try:
         return typing.get_type_hints(hint)
     except Exception:  # an annotation can be any expression
-        return dict.fromkeys(hint.__annotations__, Any)
+        return dict.fromkeys(signatures.annotations_of(hint), Any)
 
 
 def _inner(hint: Any, role: object) -> list[Any]:

@@ -7,6 +7,7 @@ run in a fork, so that neither can end the other. Both append their lines to `RE
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import json
 import os
@@ -23,7 +24,13 @@ from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import examples, stored, suites
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import (
+    examples,
+    sources,
+    stored,
+    suites,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.schedule import Wishes
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pyfunction.seeds.mining import readme_of
@@ -50,10 +57,11 @@ class _Task:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
         self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
-        self._observer: suites.Observer | None = None
+        self._wishes = Wishes(**task.get("wishes", {}))
         if "arcs" in task:
             log = suite_log.Writer(pathlib.Path(task["arcs"]))
-            self._observer = CallerTracer(log, self._settings.own).tracing
+            observer = CallerTracer(log, self._settings.own).tracing
+            self._wishes = dataclasses.replace(self._wishes, observer=observer)
 
     def note_read(self, path: str) -> None:
         """Record that a file was read. The supervisor decides whether it is local."""
@@ -67,9 +75,12 @@ class _Task:
         return self._recorder.api or Api(settings.module, settings.own, is_whole=False)
 
     def tests(self, until_s: float) -> None:
-        install = functools.partial(self._install, [])
-        suite = suites.Suite(self._recorder, install, until_s, self._task["edited"], self._observer)
-        suite.run([*map(pathlib.Path, self._task["tests"])], pathlib.Path(self._task["root"]))
+        settings = self._settings
+        if commands := sources.commands_of(self._task, settings):
+            preparation.announce_settings(settings.project, settings.django, settings.conftests)
+            install = functools.partial(self._install, [])
+            suite = suites.Suite(self._recorder, install, until_s, self._wishes)
+            suite.run(commands, pathlib.Path(self._task["root"]))
 
     def examples(self, until_s: float) -> None:
         api = self._install(list(self._settings.conftests))
@@ -96,10 +107,11 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
-    task = _Task(spec, json.loads(pathlib.Path(arguments[1]).read_bytes()))
+    orders = json.loads(pathlib.Path(arguments[1]).read_bytes())
+    task = _Task(spec, orders)
     confinement.begin_loading(spec)
     children = []
-    for work in (task.tests, task.examples):
+    for work in (task.tests,) if orders.get("omits_examples") else (task.tests, task.examples):
         if (pid := os.fork()) == 0:
             try:
                 limits.die_with_parent()

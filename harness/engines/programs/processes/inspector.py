@@ -26,6 +26,7 @@ from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Api
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import one_line
 
 MEMORY_MIB: Final = 4096
@@ -134,7 +135,7 @@ def _keywords(name: str, thing: object) -> list[str]:
 
 def _parameters(thing: Any, *, follows_wrappers: bool) -> list[inspect.Parameter] | None:
     try:
-        return [*inspect.signature(thing, follow_wrapped=follows_wrappers).parameters.values()]
+        return [*signatures.signature(thing, follow_wrapped=follows_wrappers).parameters.values()]
     except (TypeError, ValueError):  # it is a constant, or compiled
         return None
 

@@ -1,7 +1,7 @@
 """Runs the tests that a change has edited on the base, and answers with those that pass there.
 
-The only argument is a `Side` as JSON. A request has the test files, their root folder, the edited
-tests in the form for `Suite`, and the time limit in seconds.
+The only argument is a `Side` as JSON. A request has the recorder's task, and the edited tests in
+the form of `Wishes`.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+from typing import Any
 
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import observer
@@ -18,21 +19,21 @@ from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored, suites
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources, stored, suites
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.schedule import Wishes
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.processes import own_time
 
 
-def _passing(api: Api, files: list[str], root: str, edited: list[str], limit_s: float) -> list[str]:
+def _passing(settings: FunctionSettings, task: dict[str, Any], edited: list[str]) -> list[str]:
     lines: list[bytes] = []
     recorder = Recorder(lines.append, confinement.blocks)
-    recorder.install(api)
-    if "*" not in edited:  # the other tests in these files would only take time
-        names = {test.rpartition("::")[2].rpartition(".")[2] for test in edited}
-        os.environ["PYTEST_ADDOPTS"] = f"-k '{' or '.join(filter(str.isidentifier, names))}'"
-    suite = suites.Suite(recorder, lambda: None, own_time.now_s() + limit_s, edited)
-    suite.run([*map(pathlib.Path, files)], pathlib.Path(root))
+    # The base is imported first, because pytest puts the working tree on the search path.
+    recorder.install(Api(settings.own[0], settings.own, is_whole=True))
+    wishes = Wishes(edited=edited, only=edited)
+    suite = suites.Suite(recorder, lambda: None, own_time.now_s() + task["seconds"], wishes)
+    suite.run(sources.commands_of(task, settings), pathlib.Path(task["root"]))
     recording = stored.parse(lines)
     return [call.check.test for call in (*recording.calls, *recording.spare) if call.check]
 
@@ -44,13 +45,12 @@ def main(arguments: list[str]) -> int:
     spec = observer.entered(Side(*json.loads(arguments[0])))
     settings = FunctionSettings.of_subject(check_and_subject(spec)[1])
 
-    def answer(request: tuple[list[str], str, list[str], float]) -> list[str]:
+    def answer(request: tuple[dict[str, Any], list[str]]) -> list[str]:
         limits.die_with_parent()
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         limits.limit_unwatched_memory(MEMORY_MIB)
         preparation.set_up(settings.project, settings.django, [])
-        # The base is imported first, because pytest puts the working tree on the search path.
-        return _passing(Api(settings.own[0], settings.own, is_whole=True), *request)
+        return _passing(settings, *request)
 
     confinement.begin_loading(spec)
     other_version.serve(answer)

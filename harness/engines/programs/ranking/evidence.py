@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import re
+import sys
 from collections.abc import Sequence
 from typing import Final
 
@@ -16,6 +17,7 @@ from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import SMALL
 from fuzzfarm.harness.engines.programs.rules import Reason, Rule
 from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
@@ -67,7 +69,7 @@ def of_call(failed: FailedStep, knowledge: Knowledge) -> Reason | None:
 
 def of_error(program: Program, places: Sequence[Place], error: BaseException) -> Reason | None:
     """Return the evidence that the class of an error is, wherever it occurs."""
-    if isinstance(error, _BROKEN):
+    if isinstance(error, _BROKEN) and not _is_in_given_code(error):
         return Rule.BROKEN_CODE.reason(error=type(error).__name__)
     if not isinstance(error, Hang | MemoryError) or any(map(_asks_for_work, places)):
         return None
@@ -76,10 +78,22 @@ def of_error(program: Program, places: Sequence[Place], error: BaseException) ->
     return None
 
 
+def _is_in_given_code(error: BaseException) -> bool:
+    """Return whether a name is missing in code that no module has, such as an evaluated input."""
+    if not isinstance(error, NameError):
+        return False
+    frame = rejections.innermost(error).tb_frame
+    module = sys.modules.get(str(frame.f_globals.get("__name__")))
+    is_of_module = getattr(module, "__dict__", None) is frame.f_globals
+    return not is_of_module or frame.f_code.co_filename.startswith("<")
+
+
 def _asks_for_work(place: Place) -> bool:
     """Return whether a number is a size, such as a depth, or an option that may lift a limit."""
     _, value, _, site = place
-    if type(value) not in (int, float) or value == site.default:
+    if type(value) not in (int, float):
+        return False
+    if type(site.default) in (int, float) and value == site.default:
         return False
     is_option = site.default is not EMPTY and not site.is_main
     return is_option or (site.is_size and abs(value) > SMALL)
@@ -173,6 +187,8 @@ def _is_internal(failed: FailedStep, changed: Place) -> bool:
         return failed.depth > 1 or not failed.message
     if isinstance(error, RecursionError):
         return len(encoded(changed.value)) <= SHALLOW_BYTES
+    if _is_in_given_code(error):
+        return False
     # A generator turns a StopIteration into a RuntimeError.
     return isinstance(error, _INTERNAL) or isinstance(error.__cause__, StopIteration)
 

@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 
 _FAULTS: Final = ("SIGSEGV", "SIGBUS", "SIGILL", "SIGFPE", "SIGABRT", "SIGTRAP")
+NOT_JUDGED: Final = RuleVerdict.of(Rule.NOT_JUDGED.reason(), Rule.NO_EVIDENCE.reason())
 
 
 def of_program(program: Program) -> Iterator[Reason]:
@@ -43,8 +44,13 @@ def with_verdict(program: Program, verdict: RuleVerdict) -> Program:
     return program._replace(doubt=verdict.doubt, grounds=verdict.grounds()._asdict())
 
 
-def of_fatal(programs: Sequence[Program], failure: Failure, package: str) -> RuleVerdict:
-    """Return the verdict on programs that together have ended a process in a package's run."""
+def of_unjudged(programs: Sequence[Program], failure: Failure, package: str) -> RuleVerdict:
+    """Return the verdict on a failure in a package's run that no worker has judged.
+
+    Only a memory fault is evidence by itself.
+    """
+    if failure.kind not in ("death", "memory", "hang"):
+        return NOT_JUDGED
     values = (value for program in programs for _, value in program.values())
     extremes = [*map(extreme, filter(is_large_number, values))]
     if not (failure.type in _FAULTS or (failure.tool and failure.kind == "death")):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import abc
 import collections.abc
+import contextlib
 import enum
 import inspect
 import itertools
@@ -11,7 +12,7 @@ import random
 import re
 import types
 import typing
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model import extension_points, sites
@@ -91,7 +92,23 @@ class Draft:
 
     def call(self, known: KnownCallable, given: dict[int | str, Value] | None = None) -> Value:
         """Add a call, and return the reference to its result. Raise NoValueError if that fails."""
-        given, owner = given or {}, known.member.owner
+        with self.generating_for(known):
+            return self._call(known, given or {})
+
+    @contextlib.contextmanager
+    def generating_for(self, known: KnownCallable) -> Iterator[None]:
+        """Raise NoValueError, and leave a callable out, if its hints or classes raise an error."""
+        try:
+            yield
+        except NoValueError:
+            raise
+        except Exception as error:
+            with self._knowledge.inspecting(known.member.name):
+                raise
+            raise NoValueError(known.member.name) from error
+
+    def _call(self, known: KnownCallable, given: dict[int | str, Value]) -> Value:
+        owner = known.member.owner
         if not (known.offset and 0 in given):
             inherited = self._knowledge.in_any_class(known.member)
             if inherited is not known.member:

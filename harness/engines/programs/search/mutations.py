@@ -123,11 +123,18 @@ class Mutations:
         for _ in range(4):
             index = last if rng.random() < 0.4 else rng.randint(0, last)
             step, known = steps[index], self._knowledge.of(steps[index])
-            slots = [slot for slot, _ in step.slots()][known.offset :]
-            options = known.signature.options(len(step.arguments) - known.offset)
-            if slots or options:
+            given = len(step.arguments) - known.offset
+            if given or step.keywords or known.signature.options(given):
                 break
-        draft, way = self.draft(sample, index), rng.random()
+        draft = self.draft(sample, index)
+        with draft.generating_for(known):
+            return self._with_argument_at(sample, index, draft)
+
+    def _with_argument_at(self, sample: KnownProgram, index: int, draft: Draft) -> KnownProgram:
+        rng, step = self._rng, sample.program.steps[index]
+        known, way = self._knowledge.of(step), rng.random()
+        slots = [slot for slot, _ in step.slots()][known.offset :]
+        options = known.signature.options(len(step.arguments) - known.offset)
         if known.offset and known.member.owner and (way < 0.06 or not (slots or options)):
             return _joined(sample, index, draft, (index, 0), draft.instance(known.member.owner))
         if options and (way < 0.25 or not slots):

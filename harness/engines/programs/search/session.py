@@ -107,6 +107,15 @@ class ProgramSession:
         if step := self._runner.current():
             self.knowledge.leave_out(step.name, EFFECTS)
 
+    def blames_inspection(self, error: Exception) -> bool:
+        """Leave out the latest callable if the package raised an error while it was looked at."""
+        steps = self._runner.steps[: len(self._runner.results) + 1]
+        if not (steps and any(self._runner.own_frames(error))):
+            return False
+        with self.knowledge.inspecting(steps[-1].name):
+            raise error
+        return True
+
     def execute(self, data: bytes) -> ExecutionOutcome | None:
         """Execute an input. Only an old kind of input, or a FarmError, makes this raise."""
         runner = self._runner

@@ -23,6 +23,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.callbacks import (
     WITH_CALLS,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALLBACK, Value, subclass_of
+from fuzzfarm.targets.support import signatures
 
 SMALL_VALUES: Final[tuple[Value, ...]] = (
     0, 1, 1, 2, 3, -1, 1.0, True, False, None, "", "a", "b", ["list"], ["list", 1, 2],
@@ -141,10 +142,7 @@ def _defined_names(kind: type) -> set[str]:
 
 @functools.cache
 def _result_hint(function: types.FunctionType) -> Any:
-    try:
-        annotation = function.__annotations__.get("return", EMPTY)
-    except Exception:  # since Python 3.14, this evaluates arbitrary expressions
-        return Any
+    annotation = signatures.annotations_of(function).get("return", EMPTY)
     return hints.evaluated(annotation, function.__globals__)
 
 

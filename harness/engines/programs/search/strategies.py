@@ -35,7 +35,7 @@ from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call, Recording
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.support.effort import clock
@@ -123,6 +123,10 @@ class CallSearch:
             self.pool.add_text(bytes_of(text))
         for name in recording.effects:
             knowledge.leave_out(name, EFFECTS)
+        for kind, name, error in recording.expectations:
+            with contextlib.suppress(LookupError):  # the package has changed since
+                (step,) = knowledge.canonical(Program([Step(kind, name)])).steps
+                knowledge.of(step).expected.add(error)
         self._session.is_learning = True
         if runs_all and self._nearness is not None:
             calls = self._in_turns([*recording.calls, *recording.spare], is_complete=True)

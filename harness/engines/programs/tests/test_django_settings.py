@@ -50,6 +50,13 @@ def test_the_settings_of_the_tests_precede_those_of_the_site(
     assert django_settings.find(tmp_path) == expected
 
 
+def test_the_settings_next_to_the_runner_precede_a_module_of_the_library(tmp_path):
+    shop.write(
+        tmp_path, dict.fromkeys(["shop/settings.py", "tests/settings.py", "tests/manage.py"], "")
+    )
+    assert django_settings.import_folder(tmp_path, "settings") == tmp_path / "tests"
+
+
 CONFIGURE = """
 import django
 from django.conf import settings

@@ -104,6 +104,9 @@ POSSIBLE_BUGS = {
     "an ordinary call that reads nothing": Row(
         "def first(items): return items[0]", "first([1])", "first([])", Rule.NO_EVIDENCE,
     ),
+    "an undefined name in input that is evaluated": Row(
+        "def load(text): return eval(text)", "load('1')", "load('a')", Rule.NO_EVIDENCE,
+    ),
     "a reader's ValueError": Row(
         "def parse(text): return text == '[' and int('x')",
         "parse('a')", "parse('[')", Rule.NO_EVIDENCE,

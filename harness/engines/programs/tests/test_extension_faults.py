@@ -6,7 +6,7 @@ import sysconfig
 
 import pytest
 
-from fuzzfarm.harness.engines.programs import fatal_programs
+from fuzzfarm.harness.engines.programs import reported_programs
 from fuzzfarm.harness.engines.programs.tests.shop import write
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.tests.extension import require_clang
@@ -124,6 +124,6 @@ def test_the_crash_of_a_named_function_is_named_shrunk_and_exported(farm):
 def test_a_fault_is_a_likely_bug_if_only_public_calls_led_to_it(ending, programs, doubt):
     inputs = [dumps(Program(steps)) for steps in programs]
     data = input_sequences.joined(inputs) if inputs[1:] else inputs[0]
-    data = fatal_programs.ranked(data, Failure(*ending.split()), "bags")
+    data = reported_programs.ranked(data, Failure(*ending.split()), "bags")
     assert bool(doubts.of(data)) == bool(doubt)
     assert doubts.grounds_of(data, "").rules[-1] == (doubt or "native-crash")

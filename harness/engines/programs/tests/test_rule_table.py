@@ -32,7 +32,7 @@ REPORTED = (
     test_evidence_rules.LIKELY_BUGS,
     test_evidence_rules.POSSIBLE_BUGS,
 )
-WITH_OWN_TEST = (Rule.NATIVE_CRASH, Rule.OTHER_CAUSE, Rule.UNPREPARED)
+WITH_OWN_TEST = (Rule.NATIVE_CRASH, Rule.NOT_JUDGED, Rule.OTHER_CAUSE, Rule.UNPREPARED)
 """The rules that need more than one row can express."""
 
 

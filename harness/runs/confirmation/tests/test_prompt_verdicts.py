@@ -10,7 +10,8 @@ from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.runs.confirmation import reproduction
 from fuzzfarm.harness.runs.confirmation.findings import Findings
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 from fuzzfarm.harness.runs.confirmation.tests.test_reproduction import verdicts_of
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause

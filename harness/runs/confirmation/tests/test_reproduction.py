@@ -9,7 +9,8 @@ from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.runs.confirmation import reproduction
 from fuzzfarm.harness.runs.confirmation.findings import Findings
-from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.runs.confirmation.suspects import Suspect
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover

@@ -12,12 +12,12 @@ import pathlib
 import pkgutil
 import sys
 import types
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
-from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.errors import FarmError, summary
 from fuzzfarm.targets.support.inventory import package_files
 from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES
 from fuzzfarm.targets.support.inventory.roles import Role
@@ -72,6 +72,23 @@ class _Body:
     """The known classes among this one and its subclasses."""
 
 
+class Inspection:
+    """A block that looks at foreign code, and so runs it. An error there ends only the block."""
+
+    def __init__(self, on_error: Callable[[str], object]) -> None:
+        """`on_error` receives the reason for which the callable is left out."""
+        self._on_error = on_error
+
+    def __enter__(self) -> None:
+        return None
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> bool:
+        if isinstance(error, FarmError) or not isinstance(error, Exception | SystemExit):
+            return False
+        self._on_error(f"cannot be inspected ({summary(error)})")
+        return True
+
+
 class Api:
     """The public callables of the modules `own` at or below `root`, with their shortest names."""
 
@@ -82,6 +99,8 @@ class Api:
         """The error of each public module that cannot be imported."""
         self.left_out: dict[str, str] = {}
         """The reason for each module with a public name that is not called."""
+        self.uninspectable: dict[str, str] = {}
+        """The reason for each public name that has raised an error when it was looked at."""
         self._own_modules: dict[str, bool] = {}
         self.modules = [(root, import_module(root, root))]
         """The modules with their names, which some of them overwrite in `__name__`."""
@@ -97,10 +116,17 @@ class Api:
         self._bodies: dict[int, _Body] = {}
         self._add_modules()
 
+    def inspecting(self, name: str) -> Inspection:
+        """Return the context in which to look at a callable, which lists it after an error."""
+        return Inspection(functools.partial(self.uninspectable.setdefault, name))
+
     def is_own(self, thing: object) -> bool:
         """Return whether the code under test, apart from its tests, defines a function or class."""
-        module = getattr(thing, "__module__", None)
-        return isinstance(module, str) and self.is_own_module(module)
+        try:
+            module = getattr(thing, "__module__", None)
+        except Exception:  # a lazy object may need a context, as Flask's `request` does
+            return False
+        return type(module) is str and self.is_own_module(module)
 
     def is_own_module(self, name: str) -> bool:
         """Return whether a module belongs to the code under test, and not to its tests."""
@@ -108,7 +134,7 @@ class Api:
             is_own = f"{name}.".startswith(self._prefixes)
             is_named = f"{self._root}.".startswith(f"{name}.") or f"{name}." in self._prefixes
             if is_own and not is_named:
-                file = getattr(sys.modules.get(name), "__file__", None) or ""
+                file = _attribute_of(sys.modules.get(name), "__file__") or ""
                 is_own = not package_files.is_test(name, file)
             self._own_modules[name] = is_own
         return self._own_modules[name]
@@ -130,9 +156,14 @@ class Api:
         if id(thing) in self.names:
             return
         self.names[id(thing)] = name
-        if not isinstance(thing, type):
-            self.members[name] = Member(CALL, name, thing, None, is_exported)
-            return
+        with self.inspecting(name):
+            if isinstance(thing, type):
+                self._add_class(name, thing, is_exported=is_exported)
+            else:
+                self.members[name] = Member(CALL, name, thing, None, is_exported)
+
+    def _add_class(self, name: str, thing: type, *, is_exported: bool) -> None:
+        hash(thing)  # the search keeps classes in dictionaries, which a metaclass may prevent
         if not issubclass(thing, enum.Enum) and not inspect.isabstract(thing):
             self.members[name] = Member(CALL, name, thing, None, is_exported)
         self._classes[name] = thing
@@ -187,12 +218,15 @@ class Api:
                 yield from (f"{self.names[id(heir)]}.{attribute}" for attribute in attributes)
 
     def _import_submodules(self, root: str) -> None:
-        folders = [*getattr(self.modules[0][1], "__path__", ())]
+        folders = _folders_of(self.modules[0][1])
         if not folders:
             return
         package = package_files.Package(root, pathlib.Path(folders[0]))
         for parent, module in self.modules:
-            for child in _children(module):
+            children = []
+            with self.inspecting(parent):
+                children = _children(module)
+            for child in children:
                 name = f"{parent}.{child}"
                 entry = package.entry_of_module(name)
                 if entry.role is not Role.PUBLIC:
@@ -203,8 +237,10 @@ class Api:
                 else:
                     try:
                         self.modules.append((name, importlib.import_module(name)))
-                    except (Exception, SystemExit) as error:  # it may need an optional package
-                        self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
+                    except BaseException as error:  # it may need a package, exit, or skip a test
+                        if _is_interruption(error):
+                            raise
+                        self.unimportable[name] = summary(error)
 
     def offered_by(self, home: str, module: types.ModuleType) -> Iterator[str]:
         """Yield the public names of a module: its own functions and classes, and its constants."""
@@ -212,12 +248,14 @@ class Api:
             yield from listed
             return
         # A module that merely imports a helper from a private one does not offer it.
-        offers_imports = home == self._root or hasattr(module, "__path__")
-        for name, thing in [*vars(module).items()]:
+        offers_imports = home == self._root or bool(_folders_of(module))
+        for name, thing in [*getattr(module, "__dict__", {}).items()]:
             if name.startswith("_"):
                 continue
             if callable(thing):
-                if self.is_own(thing) and (offers_imports or thing.__module__ == home):
+                if self.is_own(thing) and (
+                    offers_imports or _attribute_of(thing, "__module__") == home
+                ):
                     yield name
             elif offers_imports and name.isupper() and name != "TYPE_CHECKING" and len(name) > 1:
                 yield name
@@ -227,9 +265,10 @@ class Api:
         for home, module in self.modules:
             is_exported = home == self._root or bool(_listed(module))
             for name in self.offered_by(home, module):
-                thing = getattr(module, name, None)
-                if id(thing) not in offers and self.is_own(thing) and _is_callable(thing):
-                    offers[id(thing)] = Member(CALL, f"{home}:{name}", thing, None, is_exported)
+                with self.inspecting(f"{home}:{name}"):
+                    thing = getattr(module, name, None)
+                    if id(thing) not in offers and self.is_own(thing) and _is_callable(thing):
+                        offers[id(thing)] = Member(CALL, f"{home}:{name}", thing, None, is_exported)
         for offer in sorted(offers.values(), key=_exported_bases_first):
             self.add(offer.name, offer.function, is_exported=offer.is_exported)
         positions = {identity: index for index, identity in enumerate(offers)}
@@ -244,7 +283,11 @@ class Api:
     def _bodies_of(self, owner: type) -> Iterator[_Body]:
         for base in filter(self.is_own, owner.__mro__):
             if id(base) not in self._bodies:
-                attributes = [key for key in [*vars(base)] if any(_operations(base, base, key))]
+                attributes = []
+                for key in [*vars(base)]:
+                    with self.inspecting(f"{base.__module__}:{base.__qualname__}.{key}"):
+                        if any(_operations(base, base, key)):
+                            attributes.append(key)
                 self._bodies[id(base)] = _Body(base, attributes, set(attributes))
             yield self._bodies[id(base)]
 
@@ -254,7 +297,7 @@ class Api:
         if owner is None:
             return
         definer, is_exported = _definer(owner, attribute), class_name in self._exported
-        if id(definer) in self._bodies:
+        if id(definer) in self._bodies and attribute in self._bodies[id(definer)].attributes:
             for kind, function in _operations(owner, definer, attribute):
                 yield Member(
                     kind, f"{class_name}.{attribute}", function, owner, is_exported, definer
@@ -263,7 +306,8 @@ class Api:
 
 def _exported_bases_first(offer: Member) -> tuple[bool, int]:
     """Return the sort key that decides for which class an inherited method is listed."""
-    return not offer.is_exported, len(getattr(offer.function, "__mro__", ()))
+    is_class = issubclass(type(offer.function), type)
+    return not offer.is_exported, len(offer.function.__mro__) if is_class else 0
 
 
 def _definer(owner: type, attribute: str) -> type:
@@ -296,23 +340,48 @@ def _operations(owner: type, definer: type, attribute: str) -> Iterator[tuple[st
 
 def _listed(module: types.ModuleType) -> list[str]:
     """Return the names in `__all__`, unless it only lists submodules or constants."""
-    listed = getattr(module, "__all__", None)
-    if not isinstance(listed, list | tuple):
+    try:
+        names = [name for name in getattr(module, "__all__", ()) if type(name) is str]
+    except Exception:  # a lazy module may raise anything for a name that it lacks
         return []
-    names = [name for name in listed if type(name) is str]
-    if any(callable(getattr(module, name, None)) for name in names):
-        return names
+    for name in names:
+        try:
+            if callable(getattr(module, name, None)):
+                return names
+        except Exception:  # such a name is listed as one that cannot be inspected
+            return names
     return []
+
+
+def _attribute_of(module: object, name: str) -> Any:
+    """Return an attribute, or None. A lazy module may raise any error for one that it lacks."""
+    try:
+        return getattr(module, name, None)
+    except Exception:
+        return None
+
+
+def _folders_of(module: types.ModuleType) -> list[str]:
+    return [folder for folder in _attribute_of(module, "__path__") or () if type(folder) is str]
+
+
+def _is_interruption(error: BaseException) -> bool:
+    """Return whether the user or one of fuzzfarm's time limits has raised an error."""
+    if isinstance(error, Exception):
+        return False
+    return isinstance(error, KeyboardInterrupt) or type(error).__module__.startswith("fuzzfarm.")
 
 
 def _children(package: types.ModuleType) -> list[str]:
     """Return the public names of a package's modules, also in folders without `__init__.py`."""
-    folders = [*getattr(package, "__path__", ())]
+    folders = _folders_of(package)
     names = {found.name for found in pkgutil.iter_modules(folders)}
     names.update(
         file.parent.name for folder in folders for file in pathlib.Path(folder).glob("*/*.py")
     )
-    if getattr(package, "__file__", None) is None:  # a namespace may hold further namespaces
+    if (
+        folders and _attribute_of(package, "__file__") is None
+    ):  # a namespace may hold further namespaces
         inner = (path for folder in folders for path in pathlib.Path(folder).glob("*/"))
         names.update(path.name for path in inner if any(path.rglob("__init__.py")))
     return sorted(name for name in names if name.isidentifier() and not name.startswith("_"))
@@ -332,4 +401,6 @@ def _is_callable(thing: object) -> bool:
     if isinstance(thing, type):
         is_protocol = getattr(thing, "_is_protocol", False) or hasattr(thing, "__required_keys__")
         return not (is_protocol or issubclass(thing, BaseException | type))
+    if type(thing).__module__.startswith("_pytest."):  # a fixture fails if it is called directly
+        return False
     return inspect.isroutine(thing) and not inspect.ismethod(thing) and not _is_application(thing)

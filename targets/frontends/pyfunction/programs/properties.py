@@ -141,7 +141,7 @@ def claim_of(steps: Sequence[Step], prop: Property) -> Claim:
     """Return the claim of a property. Raise one of `MISFITS` if it does not fit the steps."""
     end = len(steps)
     if prop.kind in OF_OBJECTS or prop.kind in OF_WRITERS:
-        index = end - 1 if prop.is_of_result else int(steps[-1].arguments[0][1])
+        index = end - 1 if prop.is_of_result else _first_object(steps[-1])
         if prop.kind in OF_OBJECTS:
             return Claim(steps, end, [[REF, index]], OF_OBJECTS[prop.kind], index)
         return _of_writer(steps, prop, index)
@@ -151,6 +151,13 @@ def claim_of(steps: Sequence[Step], prop: Property) -> Claim:
     if steps[-1].name != prop.subject:
         raise LookupError(prop.subject)
     return _OF_CALLS[prop.kind](steps, prop)
+
+
+def _first_object(step: Step) -> int:
+    """Return the index of the step whose result is the first argument of another."""
+    if tag_of(step.arguments[0]) != REF:
+        raise TypeError("shrinking has replaced the object with a literal")
+    return int(step.arguments[0][1])
 
 
 def _applied(name: str, value: Value, keywords: Sequence[tuple[str, Value]] = ()) -> Step:
@@ -184,7 +191,7 @@ def _of_writer(steps: Sequence[Step], prop: Property, index: int) -> Claim:
     writer, reader, *shared = prop.partners
     write = _applied(writer, [REF, index])
     if steps[-1].name == write.name:
-        write, index, steps = steps[-1], steps[-1].arguments[0][1], steps[:-1]
+        write, index, steps = steps[-1], _first_object(steps[-1]), steps[:-1]
     end = len(steps)
     more = [write, _applied(reader, [REF, end], _passed_on(write, shared))]
     if prop.kind == READABLE:

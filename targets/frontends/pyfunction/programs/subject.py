@@ -73,6 +73,9 @@ class Calls:
             if not api.members and api.unimportable:
                 name, error = next(iter(api.unimportable.items()))
                 raise FarmError(f"{name} cannot be imported ({error}): provide what it needs")
+            if not api.members and api.uninspectable:
+                name, reason = next(iter(api.uninspectable.items()))
+                raise FarmError(f"{name} {reason}: name another function as MODULE:NAME")
             if not api.members:
                 raise FarmError(
                     f"{settings.module} has no public function or class: name one as MODULE:NAME"

@@ -79,7 +79,8 @@ def lasting_type(thing: object) -> type:
     kind = type(thing)
     while kind.__module__ == MODULE:
         kind = kind.__bases__[0]
-    return kind
+    is_hashable = type(kind).__hash__ is not None  # a metaclass may define only `__eq__`
+    return kind if is_hashable else object
 
 
 def has_raised(error: BaseException, own_prefixes: tuple[str, ...]) -> bool:

@@ -38,6 +38,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     members_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.user_code import UserCode
+from fuzzfarm.targets.support.errors import summary
 
 _STANDARD: Final = {
     "builtins": "bool bytearray bytes complex dict float frozenset int iter len list memoryview "
@@ -89,6 +90,8 @@ class Builder:
             if (alias := self.aliases.get(f"{module}:{first}")) and alias not in self.aliases:
                 return self._resolve(alias + dot + rest)
             raise LookupError(f"{name} does not exist") from None
+        except (Exception, SystemExit) as error:  # an import or a lazy attribute is foreign code
+            raise LookupError(f"{name} cannot be loaded ({summary(error)})") from error
         return found
 
     def build(self, value: Value, results: Sequence[Any]) -> Any:

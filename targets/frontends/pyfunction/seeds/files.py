@@ -35,6 +35,8 @@ class Files:
     documents: list[pathlib.Path]
     data: list[pathlib.Path]
     """The files in folders of tests or examples that are not code."""
+    scripts: list[pathlib.Path]
+    """The other Python files of the project, among which a test command may find further tests."""
     watched: list[pathlib.Path]
     """The folders and ignore files that determine which files are listed."""
 
@@ -63,7 +65,7 @@ def locate(module: str, folders: Sequence[str] = ()) -> pathlib.Path | None:
 
 def of_packages(locations: Iterable[pathlib.Path]) -> Files:
     """Return the files of top-level modules, and the tests and documents of their checkouts."""
-    found = Files([], [], [], [], [])
+    found = Files([], [], [], [], [], [])
     for location in locations:
         checkout = checkout_of(location)
         if checkout is None or not location.is_relative_to(checkout):
@@ -75,7 +77,8 @@ def of_packages(locations: Iterable[pathlib.Path]) -> Files:
             paths = (tests, tests.with_suffix(".py"))
             inside = (file for path in paths for file in _walk(path, found.watched))
             _add(found, inside, location.parent, location)
-    for paths_of_kind in (found.code, found.tests, found.documents, found.data, found.watched):
+    for field in dataclasses.fields(found):
+        paths_of_kind = getattr(found, field.name)
         paths_of_kind[:] = sorted(set(paths_of_kind), key=str)
     return found
 
@@ -117,7 +120,7 @@ def _add(
         if file.suffix == ".py" and has_examples and not (is_inside and own.entry(file).is_library):
             found.tests.append(file)
         elif file.suffix in (".py", ".pyi"):
-            found.code.extend([file] if is_inside else [])
+            (found.code if is_inside else found.scripts).append(file)
         elif has_examples and not is_readme:
             found.data.extend([] if file.suffix in _NO_DATA else [file])
         elif file.suffix in _DOCUMENTS and (is_readme or relative.parts[:1] in _DOCS):

@@ -10,9 +10,9 @@ pytestmark = pytest.mark.integration
 
 # One process imports pytest, and a fork of it runs each project's tests.
 DRIVER = """
-import os, pathlib, sys, types
+import os, pathlib, sys, time, types
 import pytest
-from fuzzfarm.targets.frontends.pyfunction.programs.recording.suites import Suite
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import commands, schedule, suites
 
 os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
 for root in sorted(pathlib.Path.cwd().iterdir()):
@@ -22,7 +22,9 @@ for root in sorted(pathlib.Path.cwd().iterdir()):
                 sys.modules["pytest"] = None
             output = open(root / "lines", "wb", buffering=0)
             recorder = types.SimpleNamespace(write=output.write, end_test=lambda *_, **__: None)
-            Suite(recorder, lambda: None, 1e18, ()).run(sorted(root.rglob("test_*.py")), root)
+            recorder.is_paused, recorder.unrecorded = True, ()
+            suite = suites.Suite(recorder, lambda: None, time.monotonic() + 600, schedule.Wishes())
+            suite.run(commands.of_project(root, ""), root)
         finally:
             os._exit(0)
     os.wait()
@@ -53,7 +55,7 @@ OF_FILES = {
 }
 CASES = {
     **OF_FILES,
-    **{f"unittest-{name}": case for name, case in OF_FILES.items()},
+    **{f"unittest-{name}": case for name, case in OF_FILES.items() if name != "duplicate"},
     "conftest": (
         {"conftest.py": "{}['DB']"},
         "pytest cannot run (KeyError: 'DB', in conftest.py:1)",
@@ -105,5 +107,6 @@ def test_each_warning_has_the_real_error(projects):
     warnings = {}
     for name in CASES:
         lines = (projects / name / "lines").read_bytes().splitlines()
-        warnings[name] = "\n".join(json.loads(line)["problem"] for line in lines)
+        records = [json.loads(line) for line in lines]
+        warnings[name] = "\n".join(record["problem"] for record in records if "problem" in record)
     assert warnings == {name: expected for name, (_, expected) in CASES.items()}

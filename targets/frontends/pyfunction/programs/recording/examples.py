@@ -8,6 +8,7 @@ import doctest
 import re
 import sys
 from collections.abc import Iterator, Sequence
+from types import ModuleType
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
@@ -48,18 +49,20 @@ def _documented(api: Api, text: str) -> list[str]:
     return sorted({*modules, *(names & words)})
 
 
-def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:
+def _docstrings(api: Api) -> list[tuple[str, dict[str, Any]]]:
     seen = set()
     things: list[Any] = [module for _, module in api.modules]
     things += [member.function for member in api.members.values()]
-    things += [vars(thing).get("__init__") for thing in things if isinstance(thing, type)]
+    things += [vars(thing).get("__init__") for thing in things if issubclass(type(thing), type)]
+    found = []
     for thing in things:
-        text = getattr(thing, "__doc__", None)
-        module = getattr(thing, "__module__", None) or getattr(thing, "__name__", "")
-        home = sys.modules.get(str(module))
-        if isinstance(text, str) and home is not None and text not in seen:
-            seen.add(text)
-            yield text, vars(home)
+        with contextlib.suppress(Exception):  # a lazy module may raise for a name that it lacks
+            text = thing.__doc__
+            home = thing if issubclass(type(thing), ModuleType) else sys.modules[thing.__module__]
+            if type(text) is str and text not in seen:
+                seen.add(text)
+                found.append((text, vars(home)))
+    return found
 
 
 def _statements(text: str) -> Iterator[tuple[str, bool]]:

@@ -72,7 +72,7 @@ class Histories:
         self._constants = {
             id(thing): f"{home}:{name}"
             for home, module in api.modules[::-1]
-            for name, thing in vars(module).items()
+            for name, thing in [*vars(module).items()]
             if api.is_own(type(thing)) and name[:1] != "_"
         }
 

@@ -8,10 +8,9 @@ import traceback
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue
-from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.errors import summary
 from fuzzfarm.targets.support.libraries import pytest_internals
 
-LONGEST_ERROR: Final = 300
 INSTALL: Final = "install the dependencies of the tests"
 
 
@@ -40,20 +39,15 @@ def described(error: BaseException, root: pathlib.Path, file: str = "") -> LoadE
     ):
         error = error.__cause__
     if pytest_internals.is_own_error(error, "ImportPathMismatchError"):
-        return duplicate(str(error.args[1]), root, file)
+        return _duplicate(str(error.args[1]), root, file)
     location = _relative(_location(error, root) or file, root)
     if isinstance(error, Overdue):
-        return LoadError("the import took too long", location, "")
-    text = type(error).__name__
-    if isinstance(error, SyntaxError):
-        text += f": {error.msg}"
-    elif str(error):
-        text += f": {one_line(error)}"
+        return LoadError("it took too long", location, "see record-seconds")
     advice = INSTALL if _lacks_dependency(error, root) else ""
-    return LoadError(_relative(text, root)[:LONGEST_ERROR], location, advice)
+    return LoadError(_relative(summary(error), root), location, advice)
 
 
-def duplicate(other: str, root: pathlib.Path, file: str) -> LoadError:
+def _duplicate(other: str, root: pathlib.Path, file: str) -> LoadError:
     """Describe a file that cannot be imported, because the file `other` has taken its name."""
     return LoadError(
         f"{_relative(file, root)} has the same module name as {_relative(other, root)}",

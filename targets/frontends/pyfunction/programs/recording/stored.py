@@ -57,6 +57,25 @@ class Call(NamedTuple):
         return line(spare=self.program.steps, error=self.error, **check, origin=self.origin)
 
 
+class Expectation(NamedTuple):
+    """An error that a passing test has caught from a callable."""
+
+    kind: str
+    name: str
+    """The kind and the name of the step that calls it."""
+    error: str
+
+
+class Totals(NamedTuple):
+    """The tests that the project's command has run. Skipped ones do not count."""
+
+    command: str
+    ran: int
+    passed: int
+    is_complete: bool
+    """Whether every test had the time to end."""
+
+
 @dataclasses.dataclass(slots=True)
 class Recording:
     """The contents of the file."""
@@ -74,6 +93,10 @@ class Recording:
     """Sentences about the tests that could not be recorded, and about stand-ins."""
     reads: dict[str, bool] = dataclasses.field(default_factory=dict)
     """The files that the tests have read, each with whether it counted as local."""
+    expectations: list[Expectation] = dataclasses.field(default_factory=list)
+    totals: Totals | None = None
+    searched: set[str] = dataclasses.field(default_factory=set)
+    """The names whose tests were recorded by themselves, because the whole suite had no time."""
 
 
 def line(**fields: object) -> bytes:
@@ -95,6 +118,12 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 found.texts.append(record["text"])
             elif "problem" in record:
                 found.problems.append(record["problem"])
+            elif "expects" in record:
+                found.expectations.append(Expectation(*record["expects"]))
+            elif "totals" in record:
+                found.totals = Totals(*record["totals"])
+            elif "searched" in record:
+                found.searched.add(record["searched"])
             elif "read" in record:
                 found.reads[record["read"]] = record["is_local"]
             else:

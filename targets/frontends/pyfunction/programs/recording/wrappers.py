@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import dataclasses
 import enum
 import functools
 import inspect
 import sys
 import threading
 from collections.abc import Callable, Generator
-from types import FunctionType, GeneratorType
+from types import FunctionType, GeneratorType, ModuleType
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -22,11 +24,13 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     INHERITED,
     METHOD,
     SET,
+    Step,
     tag_of,
     uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import (
     assertions,
+    awaiting,
     compiled_classes,
     stored,
     substitutes,
@@ -49,6 +53,20 @@ _INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
 _CLASS, _FUNCTION = "class", "function"
 
 
+@dataclasses.dataclass(slots=True)
+class _Pending:
+    """A call of the current test."""
+
+    step: Step
+    """The kind and the name of the call, without its arguments."""
+    index: int | None
+    """The index of its step, or None if no program can repeat it."""
+    caller: assertions.Caller
+    error: str = ""
+    is_own_error: bool = False
+    """Whether the package has raised the error, and not a mock or a callback of the test."""
+
+
 class Recorder:
     """The recorder of one process. `blocks` returns the number of attempts blocked so far."""
 
@@ -59,8 +77,8 @@ class Recorder:
         self.is_in_edited_test = False
         self.unrecorded: set[str] = set()
         """The callables of which an edited test has made a call that no program can repeat."""
-        self._pending: list[tuple[int, str, assertions.Caller]] = []
-        """The calls of the current test: the index of each step, its error and its caller."""
+        self._pending: list[_Pending] = []
+        self._awaitables = awaiting.Awaitables()
         self._in_test: collections.Counter[str] = collections.Counter()
         self._kept: collections.Counter[str] = collections.Counter()
         self._seen: set[object] = set()
@@ -76,35 +94,65 @@ class Recorder:
         wrappers: dict[int, Any] = {}
         for module in modules:
             for key, thing in list(getattr(module, "__dict__", {}).items()):
-                if isinstance(thing, type) and api.is_own(thing) and id(thing) not in wrappers:
-                    wrappers[id(thing)] = thing
-                    self._wrap_class(thing)
-                elif id(thing) in api.names and not isinstance(thing, type):
+                with contextlib.suppress(Exception):  # a lazy object may raise when it is looked at
                     if id(thing) not in wrappers:
-                        wrappers[id(thing)] = self._wrapped(thing, _FUNCTION, api.names[id(thing)])
-                        api.names[id(wrappers[id(thing)])] = api.names[id(thing)]
-                    setattr(module, key, wrappers[id(thing)])
+                        wrappers[id(thing)] = self._replacement(thing, api)
+                    if wrappers[id(thing)] is not None:
+                        setattr(module, key, wrappers[id(thing)])
+        # A test script or a conftest.py may have imported functions by their names already.
+        for module in filter(_is_in_project, list(sys.modules.values())):
+            namespace = vars(module)
+            for key, thing in list(namespace.items()):
+                if id(thing) in api.names and wrappers.get(id(thing)) is not None:
+                    namespace[key] = wrappers[id(thing)]
         sys.setrecursionlimit(2 * sys.getrecursionlimit())  # each wrapper is a frame
+
+    def _replacement(self, thing: Any, api: Api) -> Any:
+        """Return the wrapper of a public function. A class is changed in place instead."""
+        if issubclass(type(thing), type):
+            if api.is_own(thing):
+                self._wrap_class(thing)
+            return None
+        if id(thing) not in api.names:
+            return None
+        wrapper = self._wrapped(thing, _FUNCTION, api.names[id(thing)])
+        api.names[id(wrapper)] = api.names[id(thing)]
+        return wrapper
 
     def end_test(self, origin: str, *, has_passed: bool) -> None:
         """Write the calls of a test. Its errors are expected ones only if it has passed."""
         was_paused, self.is_paused = self.is_paused, True
-        for index, error, caller in self._pending:
-            program = self._histories.program(index)
+        for call in self._pending:
+            if call.index is None:
+                if has_passed and call.is_own_error:
+                    self._expect(call)
+                continue
+            program, error = self._histories.program(call.index), call.error
             if uses_stand_in(program):
                 # The test has run other code, so it expects neither this result nor any error.
                 if not error:
                     plain_origin = stored.TESTS if origin == stored.EDITED else origin
                     self._keep(stored.Call(program, "", plain_origin))
-            elif origin == stored.EDITED:
-                self._keep(stored.Call(program, error, origin, assertions.check_of(caller)))
+                continue
+            if has_passed and error:
+                self._expect(call)
+            if origin == stored.EDITED:
+                self._keep(stored.Call(program, error, origin, assertions.check_of(call.caller)))
             elif has_passed or not error:
                 self._keep(stored.Call(program, error, origin))
             else:
                 self._keep_spare(stored.Call(program, "", origin), "failed")
         self._pending.clear()
         self._in_test.clear()
+        self._awaitables.forget()
         self.is_paused = was_paused
+
+    def _expect(self, call: _Pending) -> None:
+        """Write that a test expects an error, which holds even if its call is not stored."""
+        expectation = stored.Expectation(call.step.kind, call.step.name, call.error)
+        if expectation not in self._seen:
+            self._seen.add(expectation)
+            self.write(stored.line(expects=expectation))
 
     def _keep(self, call: stored.Call) -> None:
         step, line = call.program.steps[-1], call.line()
@@ -137,7 +185,8 @@ class Recorder:
         if issubclass(owner, enum.Enum | BaseException | type):
             return
         for name, found in list(vars(owner).items()):
-            if (name[:1] == "_" and name not in (*SPECIAL, *_CONSTRUCTORS)) or name == "__hash__":
+            is_special = name in (*SPECIAL, *_CONSTRUCTORS, *awaiting.METHODS)
+            if (name[:1] == "_" and not is_special) or name == "__hash__":
                 continue
             # A class with a metaclass of its own may reject the assignment.
             with contextlib.suppress(Exception):
@@ -162,6 +211,8 @@ class Recorder:
         metaclass.__new__ = staticmethod(wrapper)
 
     def _of_member(self, name: str, found: Any) -> Any:
+        if name in awaiting.METHODS:
+            return self._awaitables.wrapped(found, name) if inspect.isfunction(found) else None
         if type(found) is classmethod or (type(found) is staticmethod and name == "__new__"):
             return type(found)(self._wrapped(found.__func__, _CLASS, name))
         if type(found) is staticmethod and self.api is not None:
@@ -184,36 +235,57 @@ class Recorder:
                 return function(*arguments, **keywords)
             self.is_paused, blocks = True, self._blocks()
             recorded = (wrapper, *arguments) if kind == APPLY else arguments
-            key, index = self._step(function, (kind, name), recorded, keywords)
+            step, index = self._step(function, (kind, name), recorded, keywords)
             try:
                 result = function(*arguments, **keywords)
             except Exception as error:
-                if index >= 0:
-                    self._add_pending(index, type(error).__name__)
+                if step.name:
+                    self._raised(self._add_pending(step, index), error)
                 raise
             else:
-                if index >= 0:
-                    self._add_pending(index, "")
-                    if kind != GET and self._is_decorator(result):
-                        result = self._wrapped(result, APPLY, f"{key}()")
-                    if name == "__init__":
-                        self._histories.returned(index, None, arguments[0])
-                    elif kind in (METHOD, GET, SET):
-                        self._histories.returned(index, arguments[0], result)
-                    else:
-                        self._histories.returned(index, None, result)
-                    if self.is_in_edited_test and _is_new_generator(result):
-                        result = _watched(result, self._histories.items_of(index))
-                return result
+                if index is None:
+                    return result
+                call = self._add_pending(step, index)
+                if name == "__init__":
+                    self._histories.returned(index, None, arguments[0])
+                    return result
+                receiver = arguments[0] if kind in (METHOD, GET, SET) else None
+                return self._returned(call, index, receiver, result)
             finally:
                 if self._blocks() != blocks:
-                    self.write(stored.line(effect=key))
+                    self.write(stored.line(effect=step.name))
                 self.is_paused = False
 
+        if inspect.iscoroutinefunction(function):
+            awaiting.mark_as_coroutine_function(wrapper)
         for extra in ("cache_clear", "cache_info"):
             if hasattr(function, extra):
                 setattr(wrapper, extra, getattr(function, extra))
         return wrapper
+
+    def _returned(self, call: _Pending, index: int, receiver: Any, result: Any) -> Any:
+        """Record the result of a call, and return what the test gets in its place."""
+        if call.step.kind != GET and self._is_decorator(result):
+            result = self._wrapped(result, APPLY, f"{call.step.name}()")
+        self._histories.returned(index, receiver, result)
+        if self.is_in_edited_test and _is_new_generator(result):
+            return _watched(result, self._histories.items_of(index))
+        if awaiting.is_awaitable(result):
+            returned = functools.partial(self._awaited, index, receiver)
+            raised = functools.partial(self._raised, call)
+            return self._awaitables.watched(result, awaiting.Listener(returned, raised))
+        return result
+
+    def _awaited(self, index: int, receiver: Any, value: Any) -> None:
+        if threading.get_ident() == self._thread:
+            with contextlib.suppress(Exception):  # recording must never change what a test sees
+                self._histories.returned(index, receiver, value)
+
+    def _raised(self, call: _Pending, error: Exception) -> None:
+        call.error = type(error).__name__
+        # The innermost frame of an error from compiled code is that of the wrapper.
+        module = str(rejections.innermost(error).tb_frame.f_globals.get("__name__"))
+        call.is_own_error = module == __name__ or bool(self.api and self.api.is_own_module(module))
 
     def _is_decorator(self, result: Any) -> bool:
         """Return whether a result is a plain inner function of the package with one parameter."""
@@ -224,8 +296,10 @@ class Recorder:
         is_inner = self.api.is_own(result) and "<locals>" in code.co_qualname
         return is_inner and code.co_argcount == 1 and not is_lazy
 
-    def _add_pending(self, index: int, error: str) -> None:
-        self._pending.append((index, error, assertions.caller_of(sys._getframe(2))))
+    def _add_pending(self, step: Step, index: int | None) -> _Pending:
+        call = _Pending(step, index, assertions.caller_of(sys._getframe(2)))
+        self._pending.append(call)
+        return call
 
     def _is_from_outside(self) -> bool:
         """Return whether the caller of a wrapper is a test, and not a generator of the package."""
@@ -236,8 +310,8 @@ class Recorder:
 
     def _step(
         self, function: Any, member: tuple[str, str], arguments: Any, keywords: dict[str, Any]
-    ) -> tuple[str, int]:
-        """Return the name of a call, and the index of its step or -1 if it is not recorded."""
+    ) -> tuple[Step, int | None]:
+        """Return the kind and the name of a call, and the index of its step if it is recorded."""
         kind, name = member
         try:
             first = 1 if kind == APPLY else 0
@@ -247,7 +321,7 @@ class Recorder:
             elif kind != APPLY:
                 owner = arguments[0] if kind == _CLASS else type(arguments[0])
                 if not (self.api and (class_name := substitutes.base_name(owner, self.api))):
-                    return "", -1
+                    return Step(kind, ""), None
                 if kind == _CLASS or name in _CONSTRUCTORS:
                     if self.api.name_of(owner):
                         kind, arguments = CALL, arguments[1:]
@@ -257,12 +331,23 @@ class Recorder:
             count = self._in_test[name] = self._in_test[name] + 1
             loop = EDITED_LOOP if self.is_in_edited_test else LOOP
             if count > loop and count % (count // loop) ** 2:
-                return name, -1
-            return name, self._histories.add(kind, name, arguments, without_secrets(keywords))
+                return Step(kind, name), None
+            index = self._histories.add(kind, name, arguments, without_secrets(keywords))
+            return Step(kind, name), index
         except Exception:  # recording must never change what a test sees
             if self.is_in_edited_test:
                 self.unrecorded.add(name.rpartition(":")[2])
-            return name, -1
+            return Step(kind, name), None
+
+
+def _is_in_project(module: object) -> bool:
+    """Return whether a module is neither installed nor part of Python."""
+    if type(module) is not ModuleType:
+        return False
+    file = str(vars(module).get("__file__") or "")
+    top = str(vars(module).get("__name__")).partition(".")[0]
+    is_foreign = "-packages/" in file or top in sys.stdlib_module_names or top == "fuzzfarm"
+    return bool(file) and not is_foreign
 
 
 def _is_new_generator(result: Any) -> bool:

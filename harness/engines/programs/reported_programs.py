@@ -1,4 +1,4 @@
-"""Ranks and shrinks a program that has ended its worker. This is the supervisor's side."""
+"""Ranks and shrinks a program that its worker has not judged. This is the supervisor's side."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def ranked(data: bytes, failure: Failure, package: str) -> bytes:
     program = _with_iteration(program, failure)
     if package:
         programs = [*filter(None, map(loads, earlier)), program]
-        verdict = program_doubts.of_fatal(programs, failure, package)
+        verdict = program_doubts.of_unjudged(programs, failure, package)
         program = program_doubts.with_verdict(program, verdict)
     return input_sequences.joined([*earlier, dumps(program)]) if earlier else dumps(program)
 
