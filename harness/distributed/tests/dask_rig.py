@@ -13,6 +13,7 @@ import time
 
 import psutil
 
+from fuzzfarm.harness.distributed import scheduler_preload
 from fuzzfarm.harness.tests import machines
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish, pause
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
@@ -99,7 +100,8 @@ class Rig:
         return machine
 
     def start_scheduler(self):
-        self._dask(self.scheduler, "scheduler", "scheduler", "--port=8786")
+        preload = f"--preload={scheduler_preload.__name__}"
+        self._dask(self.scheduler, "scheduler", "scheduler", "--port=8786", preload)
 
     def add_node(self, name, *options, **variables):
         """Start a node with one core, without waiting for it."""
