@@ -64,7 +64,7 @@ class ApiTotals(TypedDict):
     properties: tuple[str, ...]
     """The labels of the properties that it has checked."""
     tests: NotRequired[RecordedTests]
-    """It is absent if no test has run."""
+    """The project's test command and its results. The field is absent if no test has run."""
 
 
 class Trend(TypedDict):

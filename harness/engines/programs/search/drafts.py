@@ -102,7 +102,7 @@ class Draft:
             yield
         except NoValueError:
             raise
-        except Exception as error:
+        except Exception as error:  # hints and classes are foreign code, which may raise anything
             with self._knowledge.inspecting(known.member.name):
                 raise
             raise NoValueError(known.member.name) from error

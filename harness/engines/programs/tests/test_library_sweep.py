@@ -36,8 +36,10 @@ def shell(request, tmp_path_factory):
     """Install the tool, and return a shell in a project that has all the libraries."""
     program("ip")
     if subprocess.run([*ONLY_LOOPBACK, "sh", "true"], check=False).returncode:
-        assert os.environ.get("FUZZ_REQUIRE") != "all"
-        pytest.skip("this machine does not allow network namespaces")
+        # Without a namespace, the libraries could reach the real network.
+        reason = "this machine does not allow network namespaces"
+        assert os.environ.get("FUZZ_REQUIRE") != "all", reason
+        pytest.skip(reason)
     folder = tmp_path_factory.mktemp("sweep")
     (folder / "project").mkdir()
     create = [program("micromamba", "conda"), "create", "--yes", "--quiet", "--override-channels"]

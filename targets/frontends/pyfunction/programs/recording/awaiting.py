@@ -87,7 +87,7 @@ def mark_as_coroutine_function(wrapper: Any) -> None:
 async def _observed(awaitable: Awaitable[Any], listener: Listener) -> Any:
     try:
         value = await awaitable
-    except Exception as error:
+    except Exception as error:  # any error is an outcome to record, and the test still gets it
         listener.raised(error)
         raise
     listener.returned(value)
