@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import configparser
 import dataclasses
 import inspect
 import json
@@ -233,11 +234,12 @@ def test_the_diagram_of_states_has_those_of_the_code() -> None:
 
 
 def test_the_map_of_the_harness_has_its_packages_in_the_order_of_their_layers() -> None:
-    settings = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    contracts = {one["name"]: one for one in settings["tool"]["importlinter"]["contracts"]}
+    settings = configparser.ConfigParser()
+    settings.read(ROOT / ".importlinter", encoding="utf-8")
+    layers = settings["importlinter:contract:harness"]["layers"].strip().splitlines()
     depths = {
         name: depth
-        for depth, layer in enumerate(contracts["layers of the harness"]["layers"])
+        for depth, layer in enumerate(layers)
         for name in layer.split(" | ")
         if (ROOT / "harness" / name).is_dir()
     }
