@@ -40,7 +40,8 @@ def group_members(
 
 def accepted_with(crash: Crash, decided: Rulings) -> list[str]:
     """Return the IDs of the members of the accepted group that includes or covers a crash."""
-    accepted, causes = acceptance_of(crash, decided), decided.accepted_causes
+    accepted = acceptance_of(crash, decided)
+    causes = decided.accepted_causes
     groups = {cause.group for cause in causes if accepted and cause.crash == accepted.crash}
     return [cause.crash for cause in causes if cause.group in groups]
 

@@ -92,7 +92,8 @@ def _of_examples(
     passing: list[bytes] = []
     inputs = (crash.data, *(sample.input for sample in crash.other_cases))
     for data in inputs:
-        start, has_failed = len(outcomes), any(map(any, by_process))
+        start = len(outcomes)
+        has_failed = any(map(any, by_process))
         crash, results, more = _replayed(
             home, job, crash, data, 1 if has_failed else times, outcomes
         )
@@ -103,7 +104,8 @@ def _of_examples(
             by_process = results
         if len(inputs) > 1 and Unshown(crash, outcomes[start:], times).gap(job) is None:
             passing.append(data)
-    failed, tries = sum(map(sum, by_process)), sum(map(len, by_process))
+    failed = sum(map(sum, by_process))
+    tries = sum(map(len, by_process))
     is_incomplete = bool(failed and passing) and Unshown(crash, (), times).looks_fixed(job)
     # A pinned release may be older than the bug.
     if 0 < len(passing) < len(inputs) and job.selected.version is None:

@@ -84,7 +84,8 @@ def command(
     home = open_home(fields["home"] or default_root())
     if accept or export:
         return _decide(home, accept, export)
-    line, options = shlex.join(["fuzz", *sys.argv[1:]]), home_option(fields["home"])
+    line = shlex.join(["fuzz", *sys.argv[1:]])
+    options = home_option(fields["home"])
     diff = Diff(home, base_of(base, home), request, fail_on, line, _warn)
     return diff.run(
         sinks(as_json, None, lambda: DiffConsole(is_complete=is_complete, options=options))

@@ -127,7 +127,8 @@ def write(glue: Glue) -> None:
 
 
 def _ignore(folder: pathlib.Path) -> None:
-    file, line = folder.with_name(".gitignore"), f"/{folder.name}/".encode()
+    file = folder.with_name(".gitignore")
+    line = f"/{folder.name}/".encode()
     content = file.read_bytes() if file.exists() else b""
     if line not in content.splitlines():
         gap = b"\n" if content and not content.endswith(b"\n") else b""
@@ -153,8 +154,10 @@ def _rust(request: _Request) -> Glue:
 
 def _go(request: _Request) -> Glue:
     module = _folder_with("go.mod", request.here, "module", "go mod init")
-    package, binaries = f"{FOLDER}/{request.name}", module / FOLDER / _BINARIES
-    file, verb = module / package / "main.go", ["build"]
+    package = f"{FOLDER}/{request.name}"
+    binaries = module / FOLDER / _BINARIES
+    file = module / package / "main.go"
+    verb = ["build"]
     files = {file: _rendered("go", request, file)}
     if request.interface.is_object and request.interface.has_clock:
         files[file.with_name("clock_test.go")] = _rendered("go_clock", request, file)
@@ -169,8 +172,10 @@ def _go(request: _Request) -> Glue:
 
 
 def _c(request: _Request) -> Glue:
-    file, binaries = request.here / FOLDER / f"{request.name}.c", request.here / FOLDER / _BINARIES
-    program, source = request.relative(binaries / request.name), request.relative(file)
+    file = request.here / FOLDER / f"{request.name}.c"
+    binaries = request.here / FOLDER / _BINARIES
+    program = request.relative(binaries / request.name)
+    source = request.relative(file)
     folder = shlex.quote(request.relative(binaries))
     build = f"mkdir -p {folder} && cc {_C_FLAGS} -o {shlex.join([program, source])}"
     entry = {"command": [program], "build": build}
@@ -208,7 +213,8 @@ def _folder_with(manifest: str, here: pathlib.Path, kind: str, command: str) -> 
 def _rendered(template: str, request: _Request, file: pathlib.Path) -> str:
     import jinja2  # only this command needs it
 
-    interface, syntax = request.interface, _SYNTAX[request.language]
+    interface = request.interface
+    syntax = _SYNTAX[request.language]
     language = languages.named(request.language)
 
     def parameters(operation: Operation, *first: str) -> str:

@@ -89,7 +89,8 @@ def command(
     Prints the stack trace of each distinct failure, and exits with code 1 if an input fails. Exits
     with code 0 if all inputs pass. Nothing is stored.
     """
-    as_json, is_verbose = others["as_json"], others["is_verbose"]
+    as_json = others["as_json"]
+    is_verbose = others["is_verbose"]
     options = selection_options.given(others)
     if times < 1:
         raise FarmError(f"--times {times}: give a number of 1 or more")

@@ -68,7 +68,8 @@ def files_of(job: Job) -> dict[str, str]:
 
 def change_in(files: Mapping[str, str]) -> ChangeNearness:
     """Compare an earlier result of `files_of`, which may come from anywhere, with the project."""
-    root, change = project_root().resolve(), ChangeNearness.NONE
+    root = project_root().resolve()
+    change = ChangeNearness.NONE
     for name, before in files.items():
         with contextlib.suppress(OSError, ValueError):
             path = (root / name).resolve(strict=True)

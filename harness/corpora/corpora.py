@@ -13,7 +13,8 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 
-CLAIMS, INBOXES = ".claims", ".new"
+CLAIMS = ".claims"
+INBOXES = ".new"
 
 
 class Corpora:

@@ -132,7 +132,9 @@ class History:
     def count_once(self) -> None:
         """Mark the history of a suite, and forget the branches that were summed over its tests."""
         if not self.counts_once:
-            self.counts_once, self.edges, self.discoveries = True, 0, []
+            self.counts_once = True
+            self.edges = 0
+            self.discoveries = []
 
     def note_find(self) -> None:
         """Record a new crash or branch at the present effort."""

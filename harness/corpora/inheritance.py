@@ -75,7 +75,8 @@ def take_state(jobs: Sequence[Job], home: Home) -> None:
 
 def _take_index(job: Job, home: Home) -> None:
     """Copy the index and the history, because other branches still have the old name."""
-    item, reader = job.selected, reader_of(job)
+    item = job.selected
+    reader = reader_of(job)
     claims = Claims(home.corpus(item.found.name, CLAIMS) / job.corpus)
     index = claims.path(reader)
     own = history_files.path_of(index)
@@ -163,7 +164,8 @@ def _take_tests(item: Selected, found: Inheritance) -> None:
     lost = regressions.without_test(item)
     if not lost:
         return
-    root, words = project_root(), shlex.split(spelled(item.subject_name).argument)
+    root = project_root()
+    words = shlex.split(spelled(item.subject_name).argument)
     paths = [pathlib.Path(word.partition("::")[0]).absolute() for word in words]
     files = [it for path in paths for it in (tests_in(path) if path.is_dir() else [path])]
     moves: dict[Location, Location] = {}

@@ -43,7 +43,8 @@ class _Bug:
 
     @classmethod
     def of(cls, failure: Failure, own: tuple[str, ...], subject: str) -> _Bug:
-        parts, site = fingerprint.parts(failure, own), None
+        parts = fingerprint.parts(failure, own)
+        site = None
         sieve = Sieve(resolved(failure), own)
         frames = sieve.names(origin(resolved(failure), sieve).frames)
         if parts.kind != "oracle" and frames and not frames[-1].module.startswith(OURS):
@@ -97,7 +98,8 @@ def accepted_subjects(crash: Crash) -> list[AcceptedSubject]:
     codes = dict.fromkeys(filter(None, map(code_in, subject_identity.followed(crash).subjects)))
     if not codes or crash.split:  # the records would also fit the rest of a split crash
         return []
-    bug, setting = _Bug.of_crash(crash), subject_identity.setting_of(crash.target)
+    bug = _Bug.of_crash(crash)
+    setting = subject_identity.setting_of(crash.target)
     site = str(bug.site or "")
     return [AcceptedSubject(crash.id, f"code://{code}", setting, site, bug.error) for code in codes]
 
@@ -204,7 +206,8 @@ def _continuing(occurrence: Occurrence, crash: Crash) -> Occurrence:
 
 def _as_first(home: Home, claims: _Claims, code: CodeName, stored: Sequence[Crash]) -> Occurrence:
     """Return an occurrence that continues no stored crash, with the other IDs that it has had."""
-    occurrence, decided = claims.occurrence, claims.decided
+    occurrence = claims.occurrence
+    decided = claims.decided
     unowned = dataclasses.replace(occurrence, owner="")
     taken = {name for crash in stored for name in (crash.id, *crash.aliases)}
     ruled = decided.ids
@@ -260,7 +263,8 @@ class _Claims:
 
     def is_of(self, crash: Crash, line: str) -> bool:
         """Return whether the occurrence, whose fingerprint is `line`, is one of a stored crash."""
-        old, is_equal = _Bug.of_crash(crash), exact_fingerprint(crash) == line
+        old = _Bug.of_crash(crash)
+        is_equal = exact_fingerprint(crash) == line
         if not is_equal and not (has_moved(crash) and self.bug.continues(old)):
             return False
         if has_subject(crash, self.occurrence.subject):
@@ -287,7 +291,8 @@ class _Claims:
                 yield item.crash
 
     def _is_covered_by(self, item: AcceptedSubject) -> bool:
-        target, subject = self.occurrence.target, self.occurrence.subject
+        target = self.occurrence.target
+        subject = self.occurrence.subject
         return subject_identity.is_same(target, item.subject, subject, item.setting)
 
     def may_have(self, home: Home, name: str) -> bool:
@@ -306,15 +311,14 @@ class _Claims:
 
     def _is_younger_than_decision(self, folder: pathlib.Path, name: str) -> bool:
         """Return whether the subject came after the commit with a decision that names none."""
-        target, code = self.occurrence.target, code_in(self.occurrence.subject)
+        target = self.occurrence.target
+        code = code_in(self.occurrence.subject)
         log = ("log", "-1", "--format=%H", "--no-patch", f"-S{name}", "--", rulings.FILE)
         commit = output_or_empty(folder, *log).strip()
         if not commit or code is None or not self.occurrence.source:
             return False
-        then, setting = (
-            lineage.in_revision(target, code, commit),
-            lineage.configured(target, commit),
-        )
+        then = lineage.in_revision(target, code, commit)
+        setting = lineage.configured(target, commit)
         if setting and code in lineage.configured(target):
             return then not in setting
         return then is None

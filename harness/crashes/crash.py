@@ -35,7 +35,8 @@ Version 1 stored the state instead of the facts that determine it.
 
 SPLIT = "|split "
 """The separator in a fingerprint before the text by which a user split off a part of a crash."""
-REPORT_TARGET, REPORT_PACKAGE = "report", "imported"
+REPORT_TARGET = "report"
+REPORT_PACKAGE = "imported"
 """The target and package of a crash that was imported from a log."""
 AS = " as "
 """The separator between a run's name and the original crash ID of occurrences that were merged
@@ -272,7 +273,9 @@ def named(crash: Crash) -> Crash:
 
     An ID that a user chose by merging is kept, and so is a split that a user made.
     """
-    example, scope, split = crash.example, crash.scope, crash.split
+    example = crash.example
+    scope = crash.scope
+    split = crash.split
     failure = with_part(example.failure, scope, split)
     ids = ids_of(failure, scope, split)
     name = ids[0] if not crash.id or crash.id in own_ids(crash) else crash.id
@@ -315,7 +318,8 @@ def without_secrets(crash: Crash) -> Crash:
         public = (witness for witness in crash.witnesses if not witnesses.has_secret(witness))
         crash = dataclasses.replace(crash, witnesses=tuple(public))
     example = crash.example
-    failure, line = masked(example.failure, crash.scope, example.data), crash.fingerprint
+    failure = masked(example.failure, crash.scope, example.data)
+    line = crash.fingerprint
     if failure is example.failure:
         title = mask(example.title)
     else:
@@ -425,7 +429,8 @@ def _newest(a: Mapping[str, _Fact], b: Mapping[str, _Fact]) -> dict[str, _Fact]:
 
 def _preference(crash: Crash) -> tuple[object, ...]:
     """Return a sort key that puts the better example first. Only equal examples have equal keys."""
-    example, demonstration = crash.example, crash.example.failure.demonstration
+    example = crash.example
+    demonstration = crash.example.failure.demonstration
     rest = json.dumps([crash.fingerprint, example_record(example), example.failure.text])
     return (
         -example.replaced_s,

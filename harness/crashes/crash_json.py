@@ -60,7 +60,8 @@ def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
     provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
     conditions: dict[str, dict[str, Any]] = {}
     for key, record in records.items():
-        packages, needs = record.pop("packages"), record.pop("needs")
+        packages = record.pop("packages")
+        needs = record.pop("needs")
         if packages or needs is not None:
             conditions[key] = {"packages": packages and plain(packages), "needs": needs}
         if searched := record.pop("searched"):

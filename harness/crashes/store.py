@@ -375,7 +375,8 @@ def _continue_as(home: Home, before: str, crash: Crash) -> Crash | None:
     known = read(home.crash(before))
     if not isinstance(known, Crash):
         return None
-    failure, old = crash.example.failure, known.example.failure
+    failure = crash.example.failure
+    old = known.example.failure
     if known.example.data != crash.example.data:  # the stored input keeps its own values
         failure = dataclasses.replace(failure, case=old.case, call=old.call)
     example = dataclasses.replace(known.example, failure=failure, title=crash.example.title)
@@ -404,7 +405,8 @@ def _is_another(known: Crash, crash: Crash) -> bool:
 
     That is the case if its stack lacks the function that identifies `crash` now.
     """
-    failure, own = crash.example.failure, crash.example.own
+    failure = crash.example.failure
+    own = crash.example.own
     call = where(failure, own)
     if call is None or known.fingerprint != coarser(failure, own):
         return False
@@ -420,7 +422,8 @@ def _move_to_new_id(home: Home, before: str, crash: Crash) -> Crash:
 
     If this is interrupted, both folders remain.
     """
-    old, new = home.crash(before), home.crash(crash.id)
+    old = home.crash(before)
+    new = home.crash(crash.id)
     there = read(new)
     if isinstance(there, DamagedCrash):
         return crash

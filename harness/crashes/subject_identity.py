@@ -116,7 +116,8 @@ def is_same(target: str, stored: str, subject: str, setting: Sequence[str] = ())
     if stored == subject:
         return True
     stored = current_subject(target, stored, setting)
-    old, new = code_in(stored), code_in(subject)
+    old = code_in(stored)
+    new = code_in(subject)
     if old is None or new is None:
         return stored == subject
     return lineage.definition(old) == lineage.definition(new)
@@ -151,7 +152,8 @@ def earlier_names(selected: Selected, home: Home | None = None) -> tuple[str, ..
 
     With a state directory, its crashes and histories stand in for commits that the clone lacks.
     """
-    target, subject = selected.found.name, selected.subject_name
+    target = selected.found.name
+    subject = selected.subject_name
     code = code_in(subject)
     if code is None:
         return ()

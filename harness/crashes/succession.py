@@ -92,7 +92,8 @@ def _related(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Iterator
 
 def _continues(occurrence: Occurrence, crash: Crash) -> bool:
     """Return whether an occurrence is the bug of a stored crash whose name is out of date."""
-    old, new = crash.example.failure, occurrence.failure
+    old = crash.example.failure
+    new = occurrence.failure
     if crash.id == occurrence.crash:
         return is_outdated(crash) and crash.data == occurrence.data
     if SPLIT in crash.fingerprint or crash.id != crash.scope.id_of(crash.fingerprint):

@@ -68,6 +68,7 @@ def sender(error: Failure, own: Sequence[Frame]) -> Frame | None:
 
 def detail(error: Failure, frame: Frame) -> str:
     """Return the start of the query, or else the statement, and the constraint that it violates."""
-    query, constraint = _SQL.search(frame.source), _CONSTRAINT.search(error.message)
+    query = _SQL.search(frame.source)
+    constraint = _CONSTRAINT.search(error.message)
     text = " ".join(query[1].lower().split()[:MAX_WORDS]) if query else shape(frame.statement).text
     return f"{text} violates {constraint[constraint.lastindex or 0]}" if constraint else text

@@ -143,7 +143,8 @@ class Demonstration:
 
 def _line(record: Mapping[str, Any]) -> SourceLine:
     module, function, file = (str(record[key]) for key in ("module", "function", "file"))
-    code, part = str(record["code"]), Part(record["part"])
+    code = str(record["code"])
+    part = Part(record["part"])
     return SourceLine(module, function, file, int(record["line"]), code, part)
 
 

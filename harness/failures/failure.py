@@ -370,7 +370,8 @@ def _statement(entry: TracebackType) -> tuple[str, str]:
 
     Only the first line of a statement is used, because every Python version shows at least that.
     """
-    code, index = entry.tb_frame.f_code, entry.tb_lasti // 2
+    code = entry.tb_frame.f_code
+    index = entry.tb_lasti // 2
     positions = next(itertools.islice(code.co_positions(), index, None), (None,) * 4)
     line, end_line, begin, end = positions
     try:
@@ -455,7 +456,8 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
             continue
         number = int(found["line"]) if found["line"].isdigit() else 0
         module = module_of(found["file"], roots)
-        frame, inner = Frame(module, found["name"], number, found["file"]), stacks[-1][1]
+        frame = Frame(module, found["name"], number, found["file"])
+        inner = stacks[-1][1]
         # faulthandler alone shows the stub through which an instrumented function is first called.
         is_stub = not number and inner and dataclasses.replace(inner[-1], line=0) == frame
         if not is_stub:

@@ -193,7 +193,8 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Finger
 
     The name is needed because many tests have the same assertions.
     """
-    failure, fifth = resolved(failure), version == 5
+    failure = resolved(failure)
+    fifth = version == 5
     sieve = Sieve(failure, own, asserters=not fifth, libraries=version > 7, databases=version > 9)
     link = origin(failure, sieve)
     whole = with_group_calls(failure, link)
@@ -483,7 +484,8 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         head = f"{_type(failure.type)}{there}"
     head = f"unnamed {head}" if is_unnamed(failure) else head
     first = message.strip().partition("\n")[0]
-    head, message = printable(head, also=""), printable(first[: 2 * TITLE_MESSAGE], also="")
+    head = printable(head, also="")
+    message = printable(first[: 2 * TITLE_MESSAGE], also="")
     return f"{head}: {_shortened(message, TITLE_MESSAGE)}" if message else head
 
 

@@ -165,7 +165,8 @@ def _lines(failure: Failure, scope: Scope) -> tuple[str, ...]:
 def _with_ids(
     note: Masking, failure: Failure, shown: Failure, scope: Scope, variables: set[str]
 ) -> Masking:
-    ids, exact = ids_of(failure, scope), exact_line(failure, scope.own)
+    ids = ids_of(failure, scope)
+    exact = exact_line(failure, scope.own)
     line = fingerprint(shown, scope.own) if exact is None else shown_line(exact, shown, scope.own)
     note = note._replace(ids=ids, fingerprint=line)
     if exact in (None, line):

@@ -61,7 +61,8 @@ class _Command:
         self, client: Client, pid: int, denial: Denial, expects_reply: bool
     ) -> None:
         """Record a connection attempt by native code or a subprocess, which waits meanwhile."""
-        group, is_judged = os.getpgid(pid), client.is_isolated or client.is_application
+        group = os.getpgid(pid)
+        is_judged = client.is_isolated or client.is_application
         if group in self._denied_groups and not is_judged:
             return
         self._denied_groups.add(group)
@@ -73,7 +74,8 @@ class _Command:
         if is_judged and expects_reply:
             denials.add(pathlib.Path(folder or folders.of_process(root, client.pid)), data, denial)
         if denial.peer is not Peer.ABSENT:  # the worker reports that one if a failure follows
-            resource, setting = denial.resource, denial.setting
+            resource = denial.resource
+            setting = denial.setting
             is_application = client.is_application
             scope = attempts.scope_of_connection(resource, setting, is_application=is_application)
             attempt = Attempt(job, CONNECT, resource, setting, data, is_application)

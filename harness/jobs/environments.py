@@ -117,7 +117,8 @@ def keep(folder: pathlib.Path, recipe: Recipe, brings: tuple[pathlib.Path, ...])
         with environment_locks.building(folder):
             made = _used(folder, record)  # another process may have been faster
             if made is None:
-                created, made = True, {"version": _make(folder, record, recipe)}
+                created = True
+                made = {"version": _make(folder, record, recipe)}
     _bring(folder / BRING, brings)
     return Environment(_python(folder), made["version"], created=created)
 

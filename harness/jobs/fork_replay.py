@@ -99,7 +99,8 @@ class ForkReplayer(Replayer):
         self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
-        self._began_s, self._usage = 0.0, own_time.Usage(0)
+        self._began_s = 0.0
+        self._usage = own_time.Usage(0)
         """The start of the current timeout period, and the process's CPU wait time at that
         point."""
         self._nudges: list[signal.Signals] = []
@@ -172,7 +173,9 @@ class ForkReplayer(Replayer):
 
     def _start(self, data: bytes, request: case_log.CaseRequest) -> None:
         worker = self.prepare()
-        self._data, self._request, self._of_choices = data, request, None
+        self._data = data
+        self._request = request
+        self._of_choices = None
         shutil.rmtree(self._folder, ignore_errors=True)
         self._number += 1
         self._folder = self._home / str(self._number)
@@ -200,10 +203,14 @@ class ForkReplayer(Replayer):
         options = {"spare": self._spare, "explains": explains, "may_fork": self._may_fork}
         worker.request({**request, **job, **options})
         self._busy = True
-        self._pid, self._outcome, self._used_too_much = None, None, False
-        self._is_loading, self._loaded_s = False, 0.0
+        self._pid = None
+        self._outcome = None
+        self._used_too_much = False
+        self._is_loading = False
+        self._loaded_s = 0.0
         self._is_waiting = False
-        self._began_s, self._usage = time.monotonic(), own_time.Usage(worker.pid)
+        self._began_s = time.monotonic()
+        self._usage = own_time.Usage(worker.pid)
 
     def poll(self) -> ReplayOutcome | None:
         """Return the outcome, or None if there is none yet, without blocking."""
@@ -323,7 +330,8 @@ class ForkReplayer(Replayer):
             outcome = self._explained
         found = outcome.failure.demonstration if outcome.failure else None
         if found is not None and found.function:
-            self._explained_input, self._explained = key, outcome
+            self._explained_input = key
+            self._explained = outcome
         return found
 
     def _program(self) -> str:
@@ -358,7 +366,9 @@ class ForkReplayer(Replayer):
             case InternalError(text=text):
                 raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
-                self._pid, self._began_s, self._usage = pid, time.monotonic(), own_time.Usage(pid)
+                self._pid = pid
+                self._began_s = time.monotonic()
+                self._usage = own_time.Usage(pid)
                 if self._worker is not None and pid == self._worker.pid:
                     self._loaded_s = running.user_s(pid)  # it has imported the subject itself
                 self._nudges = [*_NUDGES]

@@ -155,7 +155,8 @@ class Fork:
 
 def subject_of(job: Job) -> Hashable:
     """Return a key that is equal for all jobs that can share a fork server."""
-    found, subject = job.selected.found, job.selected.subject_name
+    found = job.selected.found
+    subject = job.selected.subject_name
     permissions = job.selected.check.permissions  # a process cannot leave its sandbox
     engines = job.engine.name, job.usual_engine.name
     # The options of a sanitizer's runtime are fixed when the process starts.

@@ -209,7 +209,8 @@ class Job:
         """Return the specification for a child process of this job that works in `folder`."""
         engine = self.usual_engine
         forking = engine.forking or Forking("")
-        subject, sys_path = self.selected.subject, self.selected.found.sys_path
+        subject = self.selected.subject
+        sys_path = self.selected.found.sys_path
         if subject.described is not None and subject.of_target:
             settings = {**subject.described.settings, contracts.SETTING: self.contract.to_record()}
             described = dataclasses.replace(subject.described, settings=settings)
@@ -274,7 +275,8 @@ class Job:
     @property
     def dictionary(self) -> pathlib.Path | None:
         """The path of a dictionary with the job's own words and those of its format, if any."""
-        own, name = self.own_dictionary, CommonSettings.of_subject(self.selected.subject).format
+        own = self.own_dictionary
+        name = CommonSettings.of_subject(self.selected.subject).format
         path = formats.FORMATS[name].dictionary_path() if name else None
         if own is None:
             return pathlib.Path(path) if path else None

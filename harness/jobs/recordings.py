@@ -51,7 +51,8 @@ def applied(
             return job
         key = (job.selected.subject.instrument, job.environment.python)
         if key not in files:
-            folder, release = Home(job.home).recordings, job.environment.version or "current"
+            folder = Home(job.home).recordings
+            release = job.environment.version or "current"
             files[key] = current_file(request_of(job), folder, release, warn, edited)
         return dataclasses.replace(job, recording=files[key])
 

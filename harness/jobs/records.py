@@ -22,7 +22,8 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 
 def to_json(job: Job) -> str:
     """Return the job as one line of JSON."""
-    selected, environment = job.selected, job.environment
+    selected = job.selected
+    environment = job.environment
     record = {
         "selected": {
             "module": selected.found.module,
@@ -93,7 +94,8 @@ def from_json(text: str) -> Job:
 
 def _selected(record: dict[str, Any]) -> Selected:
     found = open_target(record["module"], tuple(record["sys_path"]))
-    check_name, spelling = record["check"], record["subject"]
+    check_name = record["check"]
+    spelling = record["subject"]
     name = spelled(spelling).name
     if check_name not in found.target.checks or name not in found.target.subjects:
         raise FarmError(f"{found.name}:{check_name}@{name} does not exist: plan the job again")

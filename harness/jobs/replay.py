@@ -147,4 +147,5 @@ class Replayer(abc.ABC):
         """End the child and whatever it runs. A submitted input gets no outcome."""
         if self._worker is not None:
             self._worker.close()
-        self._worker, self._busy = None, False
+        self._worker = None
+        self._busy = False

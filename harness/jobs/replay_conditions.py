@@ -65,7 +65,8 @@ def _of_contract(job: Job, failure: Failure) -> Iterator[Need]:
     """Yield the contract under which a failure was seen, and the traits that it needs."""
     if not job.has_contract:
         return
-    judgement, owed = failure.judgement, job.contract
+    judgement = failure.judgement
+    owed = job.contract
     if judgement is None:  # the process has died, or the input was not replayed
         yield stored_contracts.as_need(job.selected.subject_name, job.learned)
         return
@@ -183,7 +184,8 @@ def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, NeedRule]]:
 
 def _conditions(job: Job) -> Conditions:
     """Return the settings of a job that can hide a failure."""
-    check, server = job.selected.check, _server_of(job)
+    check = job.selected.check
+    server = _server_of(job)
     flags = CommonSettings.of_subject(job.selected.subject).flags or {}
     variables = {**os.environ, **(server.environment if server else {})}
     sanitizer_options = f"{variables.get('ASAN_OPTIONS')} {variables.get('LSAN_OPTIONS')}"

@@ -19,7 +19,8 @@ class _Sweeper:
     """A process that ends the bearers of this command's tag if the command is killed."""
 
     def __init__(self) -> None:
-        self.tag, self._owner = early_start.tag(), os.getpid()
+        self.tag = early_start.tag()
+        self._owner = os.getpid()
         # A shell waits for the pipe to close, because it costs much less than an interpreter.
         script = ["/bin/sh", "-c", 'read _; exec "$@"', "sh", sys.executable]
         self._process = subprocess.Popen(

@@ -102,7 +102,8 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
 
 def make_example(home: Home, crash: str, failed: FailedInput) -> Crash:
     """Store an input as the example of a crash whatever its size, and return the crash."""
-    latest, before = failed.as_crash(home), crashes.load(home, crash)
+    latest = failed.as_crash(home)
+    before = crashes.load(home, crash)
     if renamed_tests.is_renamed(before.example.failure, failed.failure):
         # The crash takes the ID from the test's new name while its example still has the old one.
         run = f"verify-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"

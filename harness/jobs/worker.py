@@ -127,11 +127,13 @@ class Worker:
         """Start the program. Without `may_fork`, its command runs in a new interpreter."""
         self.folder = pathlib.Path(spec.folder)
         self.folder.mkdir(parents=True, exist_ok=True)
-        self._messages, self._stats = Pipe(), Pipe()
+        self._messages = Pipe()
+        self._stats = Pipe()
         fds = (self._messages.child_fd, self._stats.child_fd)
         spec = dataclasses.replace(spec, event_fd=fds[0], stats_fd=fds[1])
         spec = _with_secrets(spec)
-        self._program, self._spec = program, spec
+        self._program = program
+        self._spec = spec
         path = self.folder / "spec.json"
         spec.write(path)
         self._log = WorkerLog(self.folder)
@@ -268,16 +270,20 @@ class Worker:
         One that stays silent, or was busy all the time, gets the abort signal and then SIGKILL.
         The time for which it waits for a CPU does not count.
         """
-        now, limit_s = time.monotonic(), max(limit_s, 2 * self._limits.timeout_s)
-        wake, abort = self._program.wake_signal, self._program.abort_signal
+        now = time.monotonic()
+        limit_s = max(limit_s, 2 * self._limits.timeout_s)
+        wake = self._program.wake_signal
+        abort = self._program.abort_signal
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
         if self._nudged_s is None:
             if self._usage.own_s(now - self.heard_s) < limit_s:
                 return
-            before, self._usage = self._usage, own_time.Usage(self._fork or self.pid)
+            before = self._usage
+            self._usage = own_time.Usage(self._fork or self.pid)
             was_busy = self._usage.user_s - before.user_s > DEAF_S
-            self._nudged_s, self._hung = now, was_busy or wake is None
+            self._nudged_s = now
+            self._hung = was_busy or wake is None
             self.send(abort if was_busy or wake is None else wake)
             return
         waited_s = self._usage.own_s(now - self._nudged_s)
@@ -313,12 +319,14 @@ class Worker:
         from fuzzfarm.harness.failures.failure import as_hang
 
         failure = self._program.failure(self._spec, code)
-        used_too_much, self._used_too_much = self._used_too_much, False
+        used_too_much = self._used_too_much
+        self._used_too_much = False
         if failure is not None and used_too_much:
             return dataclasses.replace(failure, kind="memory", type="MemoryError")
         if failure is None or not self._hung:
             return failure
-        self._hung, self._nudged_s = False, None
+        self._hung = False
+        self._nudged_s = None
         return as_hang(failure)
 
     def last_input(self) -> bytes | None:

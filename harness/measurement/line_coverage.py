@@ -195,7 +195,8 @@ def _trace_batches(
             lost += 1
         else:
             _run_batch(job, [batch[position]], folder, limit_s, is_fatal=True)
-            done, fatal = done + 1, fatal + 1
+            done = done + 1
+            fatal = fatal + 1
             waiting += (
                 (part, limit_s) for part in (batch[:position], batch[position + 1 :]) if part
             )
@@ -218,7 +219,8 @@ def _run_batch(
 
     with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
         scratch = pathlib.Path(name).absolute()
-        data_file, log = scratch.with_name(f"coverage.{scratch.name}"), scratch / "arcs"
+        data_file = scratch.with_name(f"coverage.{scratch.name}")
+        log = scratch / "arcs"
         task = [_TRACER, str(data_file), str(limit_s), *([str(log)] if is_fatal else [])]
         position_file = scratch / line_tracer.POSITION
         try:
@@ -293,7 +295,8 @@ def _for_any_lcov(records: Sequence[str]) -> Iterator[str]:
     >>> [*_for_any_lcov(["FN:3,9,f", "BRDA:4,0,jump to line 5,1", "BRDA:4,0,exit,0"])]
     ['FN:3,f', 'BRDA:4,0,0,1', 'BRDA:4,0,1,0']
     """
-    line, number = "", 0
+    line = ""
+    number = 0
     for record in records:
         if branch := re.fullmatch(r"(BRDA:\d+),.*,(\d+|-)", record):
             line, number = branch[1], number + 1 if branch[1] == line else 0

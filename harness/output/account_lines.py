@@ -12,7 +12,9 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form
 
-MOST_NAMES, MOST_REASONS, MOST_STATEMENTS = 4, 6, 16
+MOST_NAMES = 4
+MOST_REASONS = 6
+MOST_STATEMENTS = 16
 MOST_OPERATIONS: Final = 12
 _COUNTED: Final = (
     Owed.JOB,

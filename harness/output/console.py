@@ -53,7 +53,8 @@ class Console:
     """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
     def __init__(self, layout: SummaryLayout | None = None, *, summarizes: bool = True) -> None:
-        self._layout, self._summarizes = layout or SummaryLayout(), summarizes
+        self._layout = layout or SummaryLayout()
+        self._summarizes = summarizes
         self._screen: Screen | None = None
         self._record = RunRecord()
         self._progress: dict[str, Progress] = {}

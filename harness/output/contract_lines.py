@@ -68,7 +68,8 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
     for result in sorted(
         results, key=lambda one: (one["verdict"] != Holding.HOLDS, one["verdict"])
     ):
-        verdict, key = result["verdict"], result["declaration"].partition(" = ")[0]
+        verdict = result["verdict"]
+        key = result["declaration"].partition(" = ")[0]
         common = result["detail"] if verdict == Holding.UNDECIDED else key
         alike.setdefault((verdict, common), []).append(result)
     has_folded = False

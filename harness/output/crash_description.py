@@ -32,7 +32,8 @@ def describe(crash: Crash, job: Job, suffix: str = "", command: str = "") -> Cra
     """
     finding, *others = presenting.all_examples(crash, suffix)
     finding = dataclasses.replace(finding, command=(command or replay_command(crash, job)) + suffix)
-    location, package = finding.location, job.selected.subject.package
+    location = finding.location
+    package = job.selected.subject.package
     failing = location if location and not location.is_check else None
     is_choices = job.usual_engine.inputs.is_choices
     check = crash.example.selection.partition("@")[0] if is_choices else ""

@@ -89,7 +89,8 @@ def crashes(
 
     Groups after the first are shown briefly if the lines would otherwise exceed `most_lines`.
     """
-    groups, every_crash = _ranked(record, run), layout.every_crash
+    groups = _ranked(record, run)
+    every_crash = layout.every_crash
     possible = []
     if not every_crash:
         possible = [group for group in groups if record.found[group.crashes[0]].is_optional]

@@ -10,7 +10,8 @@ import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-USUAL_COLUMNS, FEWEST_COLUMNS = 100, 30
+USUAL_COLUMNS = 100
+FEWEST_COLUMNS = 30
 """The width of findings that do not go to a terminal, and the smallest width that is kept to."""
 LEAST_VALUE: Final = 24
 """The fewest characters that are shown of a value, even if its label fills the line."""

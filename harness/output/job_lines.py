@@ -168,7 +168,8 @@ def _was_starting(record: RunRecord, lanes: list[str]) -> bool:
 
 def _totals(record: RunRecord, lanes: list[str]) -> Iterator[str]:
     ends = [record.finished[job] for job in lanes]
-    executions, active_s = sum(it.executions for it in ends), max(it.active_s for it in ends)
+    executions = sum(it.executions for it in ends)
+    active_s = max(it.active_s for it in ends)
     yield f"{counted(executions, ends[0].unit)} in {active_s:.1f} s"
     if ends[0].unit != "execution":
         return
@@ -260,7 +261,8 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
     tests = with_xfail_notes(tests)
     reasons = Counter(test.note for test in tests if _is_idle(test))
     notes = Counter(test.note for test in tests if not _is_idle(test))
-    alike, frequent = Omissions(), []
+    alike = Omissions()
+    frequent = []
     for test in tests:
         if _is_idle(test):
             reason = test.note or "did not start in time; give the run more time"

@@ -93,7 +93,8 @@ class Screen:
         for name, width in widths.items():
             table.add_column(name, justify="right", no_wrap=True, min_width=width)
         # The view is drawn by another thread, while events change the originals.
-        progress, state = dict(self._progress), dict(self._state)
+        progress = dict(self._progress)
+        state = dict(self._state)
         members: dict[str, list[str]] = {}
         for job in {**progress, **state}:
             members.setdefault(row_of(job, self._rows), []).append(job)
@@ -102,7 +103,8 @@ class Screen:
             if not reports:
                 table.add_row(printable(row), state[jobs[0]])
                 continue
-            shown, found = total(reports), sum(self._record.crashes[job] for job in jobs)
+            shown = total(reports)
+            found = sum(self._record.crashes[job] for job in jobs)
             if shown.scenario:  # a suite has neither a rate nor coverage
                 table.add_row(printable(f"{row}: {shown.scenario}"), *[""] * 4, str(shown.crashes))
                 continue

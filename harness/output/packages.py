@@ -9,7 +9,9 @@ from fuzzfarm.harness.events.events import CrashFound, JobFinished
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
 
-MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 10, 4, 6
+MOST_POSSIBLE = 10
+MOST_NAMES = 4
+MOST_REASONS = 6
 
 
 def possible_bugs(
@@ -50,7 +52,8 @@ def reached(lanes: Sequence[JobFinished]) -> str:
         return ""
     api = max(reports, key=lambda it: it["reached"])
     count = api["reached"] + len(api["unreached"]) - len(_unreached(lanes))
-    edges, total = max(it.edges for it in lanes), max(it["branches"] for it in reports)
+    edges = max(it.edges for it in lanes)
+    total = max(it["branches"] for it in reports)
     branches = f" and {min(edges / total, 1):.0%} of {total:,} branches" if total else ""
     if edges and not total:  # without atheris, and for a class, the total is not known
         branches = f" and {counted(edges, 'branch', 'es')}"

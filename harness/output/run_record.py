@@ -108,7 +108,8 @@ class RunRecord:
                 self.finished[job] = finished
 
     def _begin(self, started: RunStarted) -> None:
-        self.selections, self.command = started.selections, started.command
+        self.selections = started.selections
+        self.command = started.command
         self.prepared_s = started.prepared_s
         if started.fail_on is not None:
             self.fail_on = started.fail_on

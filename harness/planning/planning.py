@@ -417,7 +417,8 @@ def needs_consent(job: Job) -> bool:
 def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], None]) -> None:
     """Report what the run does to the user's servers. Raise FarmError if that is not allowed."""
     for job in {job.selected.subject_name: job for job in jobs}.values():
-        name, subject = job.selected.subject_name, job.selected.subject
+        name = job.selected.subject_name
+        subject = job.selected.subject
         if not subject.changes:
             continue
         target = job.selected.found.name

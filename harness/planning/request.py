@@ -149,7 +149,8 @@ class RunRequest:
         """Return the options of `fuzz run` for the fields that differ from their defaults."""
         words = []
         for field in dataclasses.fields(self):
-            value, option = getattr(self, field.name), _FIELDS[field.name][0]
+            value = getattr(self, field.name)
+            option = _FIELDS[field.name][0]
             if not option or value == field.default:
                 continue
             if field.name == "fail_on":

@@ -114,12 +114,15 @@ def _at_risk(pair: Pair, code: ChangedCode) -> tuple[dict[str, pathlib.Path], di
     programs: dict[str, bool] = {}
     for package in packages.values():
         for name, file in package.modules.items():
-            role, signs = package.entry(file).role, package.signs(file)
+            role = package.entry(file).role
+            signs = package.signs(file)
             is_touched = name in changed or not changed.isdisjoint(signs.imports)
             if role is Role.PUBLIC and (is_touched or len(files) < MOST_MODULES):
-                files[name], programs[name] = file, False
+                files[name] = file
+                programs[name] = False
             elif is_touched and role is not Role.TEST:
-                files[name], programs[name] = file, role is Role.SCRIPT or signs.starts_on_import
+                files[name] = file
+                programs[name] = role is Role.SCRIPT or signs.starts_on_import
     return files, programs
 
 

@@ -177,7 +177,8 @@ def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -
     Raise NotBuildableError if the target lies outside the project, or if nothing can build it.
     """
     name = split_options(parse(selected.name).argument)[0]
-    root, settings = project_root(), CommonSettings.of_subject(selected.subject)
+    root = project_root()
+    settings = CommonSettings.of_subject(selected.subject)
     engine = engine_of(selected.check)
     plain = Builder(
         home=home,

@@ -67,7 +67,8 @@ class Account:
     """The items of one run, and the reports on them so far."""
 
     def __init__(self, plan: Plan) -> None:
-        self._plan, self._options = plan, plan.options
+        self._plan = plan
+        self._options = plan.options
         self._jobs = {job.name: job for job in plan.jobs if job.lane == 1}
         self._ready: set[str] = set()
         self._executions: collections.Counter[str] = collections.Counter()
@@ -223,7 +224,8 @@ class Account:
 
     def _is_excused(self, job: Job, end: events.RunFinished) -> bool:
         """Return whether nobody asked for a job, so that the run may pass without it."""
-        options, refusal = self._options, self._refusals.get(job.name)
+        options = self._options
+        refusal = self._refusals.get(job.name)
         if job.name in options.supplementary:
             return True
         if refusal is None or job.name in self._ready:

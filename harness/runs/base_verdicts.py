@@ -26,7 +26,8 @@ def compared(
     findings: Findings, options: Options, excused: Collection[str]
 ) -> Generator[tuple[Job, Event], None, SortedCrashes]:
     """Yield a new event for each crash whose status changes, and return the sorted crashes."""
-    found, crashes = findings.found, sorted_crashes(findings.found, options)
+    found = findings.found
+    crashes = sorted_crashes(findings.found, options)
     if options.compare_with_base is None:
         return crashes
     confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))
@@ -73,7 +74,8 @@ def _widened(
     findings: Findings, failed: FailedInput, twin: str | None
 ) -> Iterator[tuple[Job, Event]]:
     """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
-    job, crash = failed.job, failed.as_crash(findings.home)
+    job = failed.job
+    crash = failed.as_crash(findings.home)
     text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
     decided = rulings.read(rulings.place(job.selected.found))
     is_named = any(_is_accepted_by_name(findings, name) for name in (crash.id, twin))
@@ -102,7 +104,8 @@ def _repeats(
         inputs[name, offers.job.name] += offers.inputs(expected=False)
     for (name, job), own in sorted(inputs.items()):
         if name in names and job not in options.resting:
-            crash, is_possible = store.load(findings.home, name), findings.found[name].is_optional
+            crash = store.load(findings.home, name)
+            is_possible = findings.found[name].is_optional
             yield FailureRepeats(crash, jobs[job], [*dict.fromkeys(own)], is_possible)
             # The change may undo the fix of a witness that the search cannot find.
             stored = witness_replays.further_inputs(crash, jobs[job])
@@ -147,6 +150,7 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
 
 
 def _failing(findings: Findings, crash: str) -> FailingCrash:
-    event, inputs = findings.found[crash], findings.inputs_of(crash)
+    event = findings.found[crash]
+    inputs = findings.inputs_of(crash)
     is_known = not (event.new or event.regressed)
     return FailingCrash(crash, findings.jobs[crash], inputs, is_known, event.is_optional)

@@ -52,7 +52,10 @@ class CorpusReplay:
     def __init__(
         self, home: Home, jobs: Sequence[Job], options: Options, files: Sequence[pathlib.Path]
     ) -> None:
-        self._home, self._jobs, self._options, self._files = home, jobs, options, files
+        self._home = home
+        self._jobs = jobs
+        self._options = options
+        self._files = files
         self._folder = home.run(options.run)
         suffix = home_option(home.root) if options.elsewhere else ""
         self._findings = Findings(home, options.run, Trials(self._folder / "trials", 1), suffix)
@@ -79,17 +82,22 @@ class CorpusReplay:
             reason = StopReason.INTERRUPTED
         if error := error or stop.error or self._findings.error:
             reason, error = cause_of(error, self._folder)
-        failing, wall_s = crashes.failing(self._options, ()), time.monotonic() - self._began_s
+        failing = crashes.failing(self._options, ())
+        wall_s = time.monotonic() - self._began_s
         yield self._envelope(crashes.finished(reason.stored(error), failing, wall_s, ()))
         if error is not None:
             raise error
 
     def _replay(self, job: Job, stop: Stop) -> Iterator[Event]:
-        began_s, executions, failed, left_out = time.monotonic(), 0, 0, 0
+        began_s = time.monotonic()
+        executions = 0
+        failed = 0
+        left_out = 0
         inputs = existing_inputs.of(self._home, job, self._options.seeds, self._files)
         inherited = self._options.inherited.get(job.name, {}).items()
         kept = [Input(f"the regression input {crash}", data) for crash, data in inherited]
-        inputs, reported_s = itertools.chain(kept, inputs), began_s
+        inputs = itertools.chain(kept, inputs)
+        reported_s = began_s
         owed = existing_inputs.kept_by_content(job, dict(inherited))
         yield JobStarted(os.getpid(), 0, job.subject_version, job.is_reference)
         try:
@@ -144,7 +152,8 @@ class CorpusReplay:
         yield from (event for _, event in events)
 
     def _progress(self, job: Job, executions: int, active_s: float) -> Progress:
-        rate, crashes = round(executions / active_s, 1), self._findings.crashes_of(job)
+        rate = round(executions / active_s, 1)
+        crashes = self._findings.crashes_of(job)
         return Progress(executions, rate, 0, 0, executions, crashes, 0.0, round(active_s, 3))
 
     def _finished(self, job: Job, executions: int, active_s: float, note: str) -> JobFinished:

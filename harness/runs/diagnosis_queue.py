@@ -175,7 +175,8 @@ class DiagnosingTrials(Trials):
 
     def _open(self, fingerprint: str, symptom: Symptom) -> _Case | None:
         """Return the existing or new case for a symptom, or None if it will not be diagnosed."""
-        key, selected = _key(symptom.job, fingerprint), symptom.job.selected
+        key = _key(symptom.job, fingerprint)
+        selected = symptom.job.selected
         if key not in self._cases:
             engine = symptom.job.engine
             names_code = selected.subject.instrument or engine.capabilities.tests_project
@@ -192,7 +193,9 @@ class DiagnosingTrials(Trials):
     def _close(self) -> list[Verdict]:
         """Close the first case, and return its verdicts unless instrumentation was the cause."""
         key = next(iter(self._cases))
-        case, diagnosis, self._diagnosis = self._cases.pop(key), self._diagnosis, None
+        case = self._cases.pop(key)
+        diagnosis = self._diagnosis
+        self._diagnosis = None
         if diagnosis is not None:
             diagnosis.close()
         if diagnosis is not None and diagnosis.is_cause:

@@ -154,7 +154,8 @@ def _publish(
     from fuzzfarm.harness.runs.run_status import NOT_TESTED
 
     events = settled(plan, plan.review(events), forwards_evidence=plan.options.mode.is_steered)
-    code, opening = NOT_TESTED, (*opening, *plan.notes)
+    code = NOT_TESTED
+    opening = (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
         for number, envelope in enumerate(events):
@@ -181,5 +182,6 @@ def interrupted_events(
     )
     reason = StopReason.INTERRUPTED.stored()
     finished = RunFinished(reason, signals.INTERRUPTED, (), (), (), round(wall_s, 3))
-    name, now_s = new_name(), time.time()
+    name = new_name()
+    now_s = time.time()
     return Envelope(name, now_s, None, started), Envelope(name, now_s, None, finished)

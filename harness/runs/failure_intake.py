@@ -30,7 +30,8 @@ MOST_TIMER_DEATHS = 10
 
 Each costs a restart, and a worker that always dies early never reports what it has not tested.
 """
-MOST_STALLS, STALLED_SHARE = 15, 0.2
+MOST_STALLS = 15
+STALLED_SHARE = 0.2
 """A program may hang or fill its memory this often, or in this share of a job's executions.
 
 Each such call takes up to a second, so that a gate would reach its time limit without a verdict.
@@ -46,7 +47,8 @@ class FailureIntake:
     """
 
     def __init__(self, findings: Findings, *, is_deterministic: bool) -> None:
-        self._findings, self._is_deterministic = findings, is_deterministic
+        self._findings = findings
+        self._is_deterministic = is_deterministic
         self._postponed: list[Occurrence] = []
         self._of_deaths: dict[str, FurtherInputs] = {}
         self._stalls: set[str] = set()
@@ -143,7 +145,8 @@ class FailureIntake:
             job, fingerprint, failure, data, _ = occurrence
             return order[job.name], first[job.name, fingerprint], failure.weakness, len(data)
 
-        postponed, self._postponed = sorted(self._postponed, key=position), []
+        postponed = sorted(self._postponed, key=position)
+        self._postponed = []
         for occurrence in progress.tracked("confirming crashes", postponed, "failures"):
             job, fingerprint, _, data, _ = occurrence
             self._findings.allow(job, fingerprint, len(data))

@@ -48,7 +48,10 @@ class Collector:
 
         `established` has the crashes that earlier runs have confirmed on the present code.
         """
-        self._home, self._folder, self._slots, self._found = home, folder, slots, found
+        self._home = home
+        self._folder = folder
+        self._slots = slots
+        self._found = found
         self._established = established
         self._last_s = min(SHARE * slots.budget_s, MOST_S)
         """The length of the last round, or 0 once that has begun."""
@@ -68,7 +71,8 @@ class Collector:
         if self._collection is not None and not self._collection.is_over():
             return
         self.close()
-        passed_s, left_s = self._slots.passed_s(), self._slots.left_s()
+        passed_s = self._slots.passed_s()
+        left_s = self._slots.left_s()
         if not self._waiting and len(self._found) > 1:
             if LEAST_S <= left_s <= self._last_s:
                 self._last_s = 0.0
@@ -81,7 +85,8 @@ class Collector:
 
     def close(self) -> None:
         """End the process, if there is one, and store its results so far."""
-        collection, self._collection = self._collection, None
+        collection = self._collection
+        self._collection = None
         if collection is not None:
             with contextlib.suppress(OSError):  # groups also form without this evidence
                 collection.finish()
@@ -102,7 +107,8 @@ class Collector:
             for crash, job in stored
             if isinstance(crash, Crash) and self._is_worth_tracing(crash, job, round_s)
         ]
-        self._waiting, self._end_s = batches(self._home, cases), end_s
+        self._waiting = batches(self._home, cases)
+        self._end_s = end_s
 
     def _is_worth_tracing(self, crash: Crash, job: Job, round_s: float) -> bool:
         """Return whether a round can be expected to add to the evidence about a crash."""

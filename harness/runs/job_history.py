@@ -84,7 +84,8 @@ class JobHistory:
         the job has regained its coverage.
         """
         if may_remove(self.earlier, edges) and not self._is_first_count():
-            held, self._redundant = self._redundant, set()
+            held = self._redundant
+            self._redundant = set()
             return {**dict.fromkeys(held, IDLE), **verdicts}
         self._redundant.difference_update(verdicts)
         self._redundant.update(name for name, verdict in verdicts.items() if verdict == IDLE)
@@ -96,7 +97,8 @@ class JobHistory:
 
     def add(self, search: History, entry: RunEntry) -> tuple[History, Trend]:
         """Store the search and the totals of a run, and return the whole history and the trend."""
-        earlier, is_changed = self.earlier, self.change is not ChangeNearness.NONE
+        earlier = self.earlier
+        is_changed = self.change is not ChangeNearness.NONE
         # The recovery from a collapse is no growth.
         known = entry.edges if self._is_first_count() else max(earlier.edges, recent_edges(earlier))
         entry = entry._replace(

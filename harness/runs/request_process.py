@@ -104,7 +104,8 @@ def _execute(request: RunRequest, output: EventFile) -> int:
     from fuzzfarm.harness.planning.planning import planned
     from fuzzfarm.harness.runs.execution import execute, interrupted_events
 
-    began_s, command = time.monotonic(), request.command_line()
+    began_s = time.monotonic()
+    command = request.command_line()
     warnings: list[str] = []
     try:
         signals.release()
@@ -135,10 +136,12 @@ def _report(error: Exception, output: EventFile) -> int:
 
     signals.hold()
     if isinstance(error, FarmError):
-        message, code = " ".join(str(error).split()), error.exit_code
+        message = " ".join(str(error).split())
+        code = error.exit_code
     elif message := system_problem(error):
         code = FarmError.exit_code
     else:
-        message, code = "".join(traceback.format_exception(error)), BROKEN
+        message = "".join(traceback.format_exception(error))
+        code = BROKEN
     output.write(json.dumps({"error": masking.mask(message), "exit_code": code}))
     return code

@@ -96,7 +96,8 @@ def final_events(
 def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
     """Return the last event of the job with this index, without the estimate."""
     running = slots.jobs[index]
-    totals, active_s = running.totals, slots.worked_s(index)
+    totals = running.totals
+    active_s = slots.worked_s(index)
     return JobFinished(
         executions=totals.executions,
         edges=totals.edges,
@@ -131,7 +132,8 @@ def not_tested(
     found = []
     run_executions = sum(running.totals.executions for running in slots.jobs)
     for index, running in enumerate(slots.jobs):
-        totals, job = running.totals, running.job
+        totals = running.totals
+        job = running.job
         refusal, code = running.refused or ("", 0)
         # Jobs that stopped for any other error are reported as jobs that could not run.
         was_cut_short = code == MissingError.exit_code and totals.executions > 1

@@ -49,7 +49,8 @@ from fuzzfarm.targets.support.platform import IS_LINUX
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
-FATAL_INPUTS, FATAL_BYTES = 32, 4096
+FATAL_INPUTS = 32
+FATAL_BYTES = 4096
 """The number and the largest size of the process crashes that a new worker learns from."""
 MAX_STARTUP_CRASHES = 3
 """A job is abandoned once its worker has crashed this many times in a row during startup."""
@@ -77,6 +78,7 @@ class RunningJob:
     load_s = 0.0
     """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
     _open_crashes: tuple[str, ...] = ()
+    _fatal: tuple[str, ...] = ()
 
     def __init__(
         self,
@@ -112,8 +114,9 @@ class RunningJob:
         self.limit = Limit(job, options)
         self._continues = False
         """Whether the next worker follows one that has used up its allotment."""
-        self._found = folder
-        self._folder, self._seed, self._options = folder, seed, options
+        self._found = self._folder = folder
+        self._seed = seed
+        self._options = options
         self._requested_s = 0.0
         self.start_s: float | None = None
         """The wall-clock seconds from requesting the first worker to its first execution."""
@@ -123,7 +126,6 @@ class RunningJob:
         """The executions of the job's previous workers. Each worker counts from 0."""
         self._startup_crashes = 0
         self._skipped_digests: dict[str, None] = {}
-        self._fatal: tuple[str, ...] = ()
         self._hung: tuple[str, ...] = ()
         self._known_hangs: tuple[str, ...] = ()
         self._established: dict[str, list[str]] = {}
@@ -169,8 +171,10 @@ class RunningJob:
 
     def start(self, fork_servers: ForkServers) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
-        job, dictionary = self.job, self.job.dictionary
-        mode, tests = self._options.mode, self.limit.of_tests
+        job = self.job
+        dictionary = self.job.dictionary
+        mode = self._options.mode
+        tests = self.limit.of_tests
         has_store = mode.grows_corpus
         history = self.history if self.load_s else None
         is_changed = self.history is not None and self.history.change is not ChangeNearness.NONE
@@ -208,8 +212,11 @@ class RunningJob:
             test_files=fork_servers.test_files(job, continues=self._continues),
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
-        self.ready, self._died, self.started = False, None, True
-        self._requested_s, self._continues = time.monotonic(), False
+        self.ready = False
+        self._died = None
+        self.started = True
+        self._requested_s = time.monotonic()
+        self._continues = False
         begin = fork_servers.begin(job, spec.test_files)
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
 
@@ -226,7 +233,8 @@ class RunningJob:
         self._fatal = tuple(briefing.fatal_inputs[:FATAL_INPUTS])
 
     def _known_failures(self) -> tuple[str, ...]:
-        capabilities, home = self.job.engine.capabilities, self.job.home
+        capabilities = self.job.engine.capabilities
+        home = self.job.home
         # A deterministic run must not depend on what earlier runs have stored.
         may_skip = capabilities.shrinks_failures and not self._options.mode.is_deterministic
         has_crashes = may_skip and home and any(Home(home).crashes.glob("crash-*"))
@@ -243,7 +251,9 @@ class RunningJob:
         self.totals.begin_again()
         self._earlier_executions = self.totals.executions
         self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
-        self._skipped_digests, self._known_hangs, self._startup_crashes = {}, (), 0
+        self._skipped_digests = {}
+        self._known_hangs = ()
+        self._startup_crashes = 0
         self._fatal = self._hung = ()
 
     def _found_folder(self) -> str:
@@ -262,7 +272,8 @@ class RunningJob:
         """Have the worker fork again after its fork crashed, with the updated inputs to skip."""
         if self._died is None or self.worker is None:
             return
-        self.ready, self._died = False, None
+        self.ready = False
+        self._died = None
         self.worker.request(
             {
                 "seed": self._next_seed(),
@@ -390,9 +401,11 @@ class RunningJob:
         if self.is_retiring:
             self.finish()
             return None
-        apart, self._apart = self._apart, False
+        apart = self._apart
+        self._apart = False
         code, pid = self._died or (worker.ended() or 0, worker.pid)
-        failure, data = worker.death(code), worker.last_input()
+        failure = worker.death(code)
+        data = worker.last_input()
         self._count(worker)
         if ended:
             self.discard()
@@ -437,7 +450,8 @@ class RunningJob:
         """Close the worker, and kill any of its processes that remain."""
         if self.worker is not None:
             self.worker.close()
-            self.worker, self.is_retiring = None, False
+            self.worker = None
+            self.is_retiring = False
             self._earlier_executions = self.totals.executions
 
     def avoid(self, data: bytes, *, has_hung: bool) -> str:

@@ -22,7 +22,9 @@ class Searches:
     """The searches of a run's checks. Each continues the history of its job, if it has one."""
 
     def __init__(self, slots: Slots, findings: Findings, run: str) -> None:
-        self._slots, self._findings, self._run = slots, findings, run
+        self._slots = slots
+        self._findings = findings
+        self._run = run
         self._searches = collections.defaultdict[str, History](History)
         self._unreported = collections.defaultdict[RunningJob, list[int]](list)
         self._new_crashes = collections.Counter[str]()
@@ -92,7 +94,8 @@ class Searches:
     def current(self, name: str) -> History:
         """Return the search of a check in this run, with the effort until now."""
         slots = self._slots
-        search, indexes = self._searches[name], slots.lanes()[name]
+        search = self._searches[name]
+        indexes = slots.lanes()[name]
         search.executions = sum(slots.jobs[index].totals.executions for index in indexes)
         search.loaded = sum(slots.jobs[index].totals.loaded for index in indexes)
         search.active_s = sum(map(slots.turns.ran_s, indexes))

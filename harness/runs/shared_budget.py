@@ -52,7 +52,8 @@ class Unit(NamedTuple):
 def divided(executions: float, claims: Mapping[Unit, Claim]) -> dict[Unit, float]:
     """Return the executions of each unit. A weaker claim never gets more than a stronger one."""
     sizes = collections.Counter(claims.values())
-    weights, weight = {}, math.inf
+    weights = {}
+    weight = math.inf
     for claim in sorted(sizes, reverse=True):
         weights[claim] = weight = min(weight, claim / sizes[claim])
     total = sum(weights[claim] for claim in claims.values())
@@ -64,7 +65,8 @@ class SharedBudget:
 
     def __init__(self, jobs: Sequence[RunningJob], executions: int, sharing: Sharing) -> None:
         self._jobs = [running for running in jobs if not running.rests]
-        self._executions, self._sharing = executions, sharing
+        self._executions = executions
+        self._sharing = sharing
         self._probed: list[RunningJob] = []
         self._had_all: set[str] = set()
         self.reserve = 0.0
@@ -76,7 +78,8 @@ class SharedBudget:
         # The checks of one subject run the same code, so no probe could choose among them.
         traced = len({_subject_of(running.job) for running in others if running.job.focus})
         for running in others:
-            job, share = running.job, executions / len(others)
+            job = running.job
+            share = executions / len(others)
             if job.focus and (traced > 1 or _is_suite(job)):
                 self._probed.append(running)
                 self.reserve += share * (1 - PROBE_SHARE)
@@ -103,13 +106,15 @@ class SharedBudget:
             own = {unit.test: shares[unit] for unit in shares if unit.job == running.job.name}
             if own:
                 self._allot(running, sum(own.values()), own if _is_suite(running.job) else None)
-        self._probed, self.reserve = [], 0.0
+        self._probed = []
+        self.reserve = 0.0
         return bool(shares)
 
     def _claims(self) -> Iterator[tuple[Unit, Claim]]:
         reached = {index for running in self._probed for index in running.totals.statements}
         for running in filter(_can_continue, self._probed):
-            name, entering = running.job.name, running.totals.entering_tests
+            name = running.job.name
+            entering = running.totals.entering_tests
             tests = [""]
             if _is_suite(running.job):
                 tests = [test.test for test in running.tally.finished() if test.executions]

@@ -50,7 +50,8 @@ def is_traceable(crash: Crash) -> bool:
 
 def has_lines(job: Job) -> bool:
     """Return whether a job runs Python code of its subject in its own process."""
-    engine, can = job.usual_engine, job.usual_engine.capabilities
+    engine = job.usual_engine
+    can = job.usual_engine.capabilities
     names_code = bool(job.selected.subject.instrument) or can.tests_project
     return engine.is_python and names_code and not (can.is_finite or can.repeats_trials)
 
@@ -75,14 +76,16 @@ def batches(home: Home, cases: Iterable[CrashToMeasure]) -> list[list[CrashToMea
 
 def _process_of(job: Job) -> object:
     """Return a key that is equal for the jobs whose checks one process can run, in any engine."""
-    item, environment = job.selected, job.environment
+    item = job.selected
+    environment = job.environment
     subject = item.found.module, item.subject_name, environment.python, environment.builds
     return subject, item.check.permissions, tuple(job.variables.values())
 
 
 def is_done(home: Home, case: CrashToMeasure) -> bool:
     """Return whether a crash has a complete spectrum of the job's code."""
-    trace, job = traces.load(home, case.crash), case.job
+    trace = traces.load(home, case.crash)
+    job = case.job
     if trace is None or not trace.spectrum.is_complete:
         return False
     return (trace.version, trace.source) == (job.subject_version, job.source)
@@ -94,7 +97,9 @@ class SpectrumProcess:
     def __init__(
         self, home: Home, batch: Sequence[CrashToMeasure], folder: pathlib.Path, seconds: float
     ) -> None:
-        self._home, self._batch, self._folder = home, batch, folder
+        self._home = home
+        self._batch = batch
+        self._folder = folder
         self._began_s = time.monotonic()
         self._until_s = self._began_s + seconds
         folder.mkdir(parents=True)
@@ -102,7 +107,8 @@ class SpectrumProcess:
         for crash, job in batch:
             path = folder / crash.id
             path.write_bytes(crash.data)
-            check, fingerprint = job.selected.check_name, exact_fingerprint(crash)
+            check = job.selected.check_name
+            fingerprint = exact_fingerprint(crash)
             failing.append(
                 spectra.CrashToExamine(
                     crash.id, check, str(path), fingerprint.removesuffix(crash.split)
@@ -130,13 +136,15 @@ class SpectrumProcess:
         """End the child, and store the spectra that it has measured."""
         code = self._worker.ended()
         self._worker.close()
-        found, ending = spectra.read_answer(self._folder), CollectionEnd()
+        found = spectra.read_answer(self._folder)
+        ending = CollectionEnd()
         if code:
             log = _text(self._folder / "log.txt").strip().rpartition("\n")[2]
             ending = CollectionEnd(_text(self._folder / spectra.CURRENT), log or cause_of(code))
             found[ending.deadly] = spectra.Spectrum()  # it is not tried again on this code
         for case in self._batch:
-            spectrum, job = found.get(case.crash.id), case.job
+            spectrum = found.get(case.crash.id)
+            job = case.job
             if spectrum is not None and (spectrum.is_complete or not is_done(self._home, case)):
                 trace = traces.StoredSpectrum(spectrum, job.subject_version, job.source)
                 traces.save(self._home, case.crash, trace)

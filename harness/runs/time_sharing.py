@@ -29,7 +29,9 @@ class TimeSharing:
     """The shares of a run's checks. They change only if the budget is a time."""
 
     def __init__(self, slots: Slots, searches: Searches, options: Options) -> None:
-        self._slots, self._searches, self._options = slots, searches, options
+        self._slots = slots
+        self._searches = searches
+        self._options = options
         self._is_used = options.mode.keeps_histories and not (
             options.executions or options.plateau_s
         )
@@ -41,7 +43,8 @@ class TimeSharing:
         if not self._is_used or time.monotonic() - self._reviewed_s < REVIEW_S:
             return
         self._reviewed_s = time.monotonic()
-        slots, alive = self._slots, set(self._slots.alive())
+        slots = self._slots
+        alive = set(self._slots.alive())
         checks = {name: lanes for name, lanes in slots.lanes().items() if lanes[0] in alive}
         standings = {name: self._standing(slots.jobs[lanes[0]]) for name, lanes in checks.items()}
         factors = priorities.factors([*standings.values()])
@@ -59,7 +62,8 @@ class TimeSharing:
 
     def _standing(self, first: RunningJob) -> Standing:
         assert first.history is not None, "only a run with histories shares its time"
-        change, weight = first.history.change, first.job.selected.check.weight
+        change = first.history.change
+        weight = first.job.selected.check.weight
         search = self._searches.current(first.job.selected.name)
         trial_s = TRIAL_SHARE * self._slots.equal_share_s
         whole = search.after(first.history.earlier)
@@ -75,7 +79,8 @@ class TimeSharing:
         """Give a check a further lane, if it can use one in the time that it can expect."""
         slots = self._slots
         lanes = [slots.jobs[index] for index in slots.lanes()[name]]
-        first, least_s = lanes[0], max(LEAST_LANE_S, START_FACTOR * (lanes[0].start_s or 0.0))
+        first = lanes[0]
+        least_s = max(LEAST_LANE_S, START_FACTOR * (lanes[0].start_s or 0.0))
         if not (self._spare_lanes and first.job.runs_in_parallel and slots.left_s() > least_s):
             return
         if first.totals.has_caught_up and standings[name].state in (Yield.FINDING, Yield.QUIET):

@@ -172,7 +172,8 @@ class Totals:
         self.states = max(self.states, coverage.states)
         self.features = max(before, coverage.features)
         if coverage.origin == INITIAL and self._inherited is None:
-            self._inherited, self.loaded = self.features, executions
+            self._inherited = self.features
+            self.loaded = executions
         elif coverage.origin == IMPORTED and self._inherited is not None:
             self._inherited += self.features - before
         if self._inherited is not None and not coverage.owes_plain_runs:
@@ -200,20 +201,21 @@ class Totals:
 
     def begin_again(self) -> None:
         """Reset the failure counts, because the job restarts with different exclusions."""
-        self.repeated, self.blocked = self.executions, 0
-        self.failures, self.untested = collections.Counter(), collections.Counter()
+        self.repeated = self.executions
+        self.blocked = 0
+        self.failures = collections.Counter()
+        self.untested = collections.Counter()
 
     def add(self, progress: Progress, before: int) -> None:
         """Add the progress of a worker that started after `before` executions of the job."""
         self.executions = before + progress.executions
         self.slowest_s = max(self.slowest_s, progress.slowest_s)
         if progress.sampled >= self.sampled:
-            self.sampled, self.singletons = progress.sampled, progress.singletons
-        self.note, self.scenario, self.is_blind = (
-            progress.note,
-            progress.scenario,
-            progress.is_blind,
-        )
+            self.sampled = progress.sampled
+            self.singletons = progress.singletons
+        self.note = progress.note
+        self.scenario = progress.scenario
+        self.is_blind = progress.is_blind
         self.has_reached = self.has_reached or progress.has_reached
         if progress.api and progress.api["reached"] >= (self.api["reached"] if self.api else 0):
             self.api = cast("ApiTotals", converted(ApiTotals, progress.api))

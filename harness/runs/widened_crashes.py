@@ -74,7 +74,8 @@ class WidenedCrashes:
         for running in due:
             if time.monotonic() > end_s and not self._findings.crashes_of(running.job):
                 break  # a job without failures has no news, and its older baseline still holds
-            own, began_s = self._baselines[running], time.monotonic()
+            own = self._baselines[running]
+            began_s = time.monotonic()
             with progress.phase("replaying the inputs that passed before"):
                 candidates = own.renew(limit_s / max(failing, 1))
                 confirmed = [*self._confirmed(running.job, candidates)]

@@ -91,7 +91,8 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
 
 
 def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
-    name, stdout = command.name or "fuzz", sys.stdout
+    name = command.name or "fuzz"
+    stdout = sys.stdout
     try:
         masking.begin()
         _require_valid_deadline_factor()

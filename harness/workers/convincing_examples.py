@@ -80,7 +80,8 @@ class ConvincingExamples:
         self, fingerprint: str, error: BaseException, data: bytes
     ) -> tuple[Demonstration | None, bool]:
         """Assess an input that is reported, and return whether it is more convincing than all."""
-        found, best = self._assess(error, data), self._best.get(fingerprint)
+        found = self._assess(error, data)
+        best = self._best.get(fingerprint)
         if found is None or (best is not None and best.weakness <= found.weakness):
             return found, False
         self._best[fingerprint] = found

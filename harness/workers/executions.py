@@ -27,7 +27,9 @@ class Executions:
     """The runner of a worker that executes inputs one by one, with its counts and failures."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
         self.count = 0
         """The number of executions that have started."""
         self.scenario = ""

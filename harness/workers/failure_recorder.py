@@ -315,7 +315,8 @@ class FailureRecorder:
     def take_counts(self) -> dict[str, int]:
         """Return the number of failures per fingerprint since the last call, and reset the
         counts."""
-        counts, self.counts = self.counts, {}
+        counts = self.counts
+        self.counts = {}
         return counts
 
 

@@ -96,7 +96,8 @@ class ForkServer:
 
     def _wait(self) -> bool:
         """Wait for a request or the possible exit of a fork, and return whether it is a request."""
-        poller, control = select.poll(), self._control.fileno() if self._is_accepting else None
+        poller = select.poll()
+        control = self._control.fileno() if self._is_accepting else None
         descriptors = [end.descriptor for end in self._forks.values()]
         for descriptor in (control, *descriptors):
             if descriptor is not None:

@@ -152,7 +152,8 @@ def _end_at_caller(frame: FrameType | None) -> None:
 
 def _exit(_frame: FrameType, event: str, details: Any) -> NoReturn:
     """End the process as the interpreter does at the end of a program."""
-    error, code = details[1] if event == "exception" else None, 0
+    error = details[1] if event == "exception" else None
+    code = 0
     try:
         if isinstance(error, SystemExit) and isinstance(error.code, int | None):
             code = error.code or 0

@@ -161,7 +161,8 @@ def load_job(
         from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
 
         adapter = broken_sample.BrokenSubject(broken, explainer)
-        check, explainer = broken_sample.in_place_of(check), broken_sample.EXPLAINER
+        check = broken_sample.in_place_of(check)
+        explainer = broken_sample.EXPLAINER
     servers.close_programs()
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)

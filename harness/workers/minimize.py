@@ -82,7 +82,9 @@ class Warden:
     """
 
     def __init__(self, loaded: Loaded | None, spec: Spec, channel: Channel, orders: int) -> None:
-        self._loaded, self._spec, self._channel = loaded, spec, channel
+        self._loaded = loaded
+        self._spec = spec
+        self._channel = channel
         check, subject = check_and_subject(spec)
         check = loaded.check if loaded else check  # a harness may have computed its limits
         self._own = subject.instrument
@@ -151,7 +153,9 @@ class Warden:
         """
         limits.limit_memory(self._memory_mib)
         _discard_output()
-        probe, shared, wanted = self._probe(), self._shared, self._want.fingerprint
+        probe = self._probe()
+        shared = self._shared
+        wanted = self._want.fingerprint
 
         def is_wanted(batch: Batch, index: int, data: bytes) -> bool:
             shared[BUSY] = index + 1
@@ -167,7 +171,8 @@ class Warden:
             ):
                 self._shared[8 + offset] = value
             self._channel.send(self._commands.search(batch, is_wanted, start))
-            batch, start = self._commands.receive(), 0
+            batch = self._commands.receive()
+            start = 0
         self._shared[LEAVING] = 1
 
     def _after_death(self, batch: Batch, index: int, code: int, hung: bool) -> int:
@@ -274,7 +279,9 @@ class Warden:
         """
         loaded = self._loaded
         assert loaded is not None, "a fork has imported the subject"
-        run, subject, assess = loaded.run, loaded.adapter, assessor(loaded, self._spec.check)
+        run = loaded.run
+        subject = loaded.adapter
+        assess = assessor(loaded, self._spec.check)
         wanted = self._want.fingerprint
         resource.every = 1 if self._want.measure else NEVER
         count = 0
@@ -374,7 +381,8 @@ def main(arguments: list[str]) -> int:
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
-    channel, orders = Channel(spec.event_fd), limits.orders_apart()
+    channel = Channel(spec.event_fd)
+    orders = limits.orders_apart()
     loaded = None
     # Enable this before importing the subject. A subject that handles signals itself, such as a
     # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling

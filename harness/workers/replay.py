@@ -97,9 +97,11 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         return
     *earlier, data = input_sequences.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
-    case, spare = loaded.case, request["spare"]
+    case = loaded.case
+    spare = request["spare"]
     run = loaded.run if case is None else telling(case, folder / PROGRAM, spare=spare)
-    runs, threads = 0, set(threading.enumerate())
+    runs = 0
+    threads = set(threading.enumerate())
 
     def execute(data: bytes) -> BaseException | None:
         nonlocal runs
@@ -122,7 +124,8 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
         sanitizer.write_faults_to(fault.fileno())
         delayed = [*filter(servers.is_failure, map(execute, earlier))]
-        undecided, rejected = remarks.untested_counts(), remarks.rejection_counts()
+        undecided = remarks.untested_counts()
+        rejected = remarks.rejection_counts()
         if case is None:
             _record_notes(folder / NOTES)
         caveats.observed.clear()
@@ -354,7 +357,8 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
-    channel, orders = Channel(spec.event_fd), limits.orders_apart()
+    channel = Channel(spec.event_fd)
+    orders = limits.orders_apart()
     resource.every = 1  # measure every execution, so that the verdict depends only on the input
     # Enable this before importing the subject. A subject that handles signals itself, such as a
     # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling

@@ -40,9 +40,11 @@ class Guide:
     """The coverage of the job's server, one execution at a time."""
 
     def __init__(self, name: str, secrets: tuple[str, ...]) -> None:
-        self._name, self._secrets = name, secrets
+        self._name = name
+        self._secrets = secrets
         self._coverage: Coverage | None = None
-        self._began_s, self._executions = 0.0, 0
+        self._began_s = 0.0
+        self._executions = 0
         self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
 
     def started(self, coverage: Coverage | None) -> None:

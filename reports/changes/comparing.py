@@ -165,10 +165,13 @@ def _group_changes(
     known = next((crash.id for crash in group.members if before.get(crash.id)), "")
 
     def change(kind: ChangeKind, crashes: Sequence[Crash]) -> BugChange:
-        ids, first = tuple(crash.id for crash in crashes), crashes[0]
+        ids = tuple(crash.id for crash in crashes)
+        first = crashes[0]
         return BugChange(kind, ids, first.title, first.example.witness.selection, known)
 
-    new, returned, fixed = [], [], []
+    new = []
+    returned = []
+    fixed = []
     for crash in group.members:
         if crash.id not in after or before.get(crash.id) == after[crash.id]:
             continue
@@ -230,7 +233,8 @@ def _not_tested(run: LoggedRun, ran_before: Collection[str], *, is_public: bool)
     """Return the reason for each gap in a run. `ran_before` has the previous night's jobs."""
     reasons = {}
     for item in run.items:
-        name, is_job = full_name(item["name"]), item["kind"] == Owed.JOB
+        name = full_name(item["name"])
+        is_job = item["kind"] == Owed.JOB
         # A job that nobody requested, and that has never run, is no news.
         is_expected = item["exit_code"] or (is_job and (item["job"] or name in ran_before))
         # The account may name a sensitive crash, or quote its output.

@@ -138,5 +138,6 @@ def _repeats(run: LoggedRun, earlier: LoggedRun) -> bool:
     ):
         return True
     # Different selections of one night may have some of their jobs in common.
-    jobs, earlier_jobs = jobs_of(run), jobs_of(earlier)
+    jobs = jobs_of(run)
+    earlier_jobs = jobs_of(earlier)
     return bool(jobs and earlier_jobs) and (jobs <= earlier_jobs or earlier_jobs <= jobs)

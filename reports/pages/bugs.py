@@ -84,8 +84,11 @@ class Bug:
     def __init__(
         self, crash: Crash, accepted: str | None, option: str, check: Check | None = None
     ) -> None:
-        self.crash, self.example = crash, crash.example
-        self.accepted, self.option, self.check = accepted, option, check
+        self.crash = crash
+        self.example = crash.example
+        self.accepted = accepted
+        self.option = option
+        self.check = check
         self.finding, *self.further = presenting.all_examples(crash, option)
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
         if self.finding.certainty == Certainty.POSSIBLE and self.state in (*_OPEN, "flaky"):
@@ -130,7 +133,8 @@ class Bug:
     @property
     def title(self) -> tuple[str, str]:
         """The title in two parts: what failed, and the details of this occurrence."""
-        whole, about = self.crash.title, self.example.failure.about
+        whole = self.crash.title
+        about = self.example.failure.about
         if self.crash.kind == "oracle" and not whole.startswith(about):
             return whole, ""  # the key does not show where this violation's wording ends
         at = whole.find(": ", len(about))

@@ -67,7 +67,8 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
     for run in runs.values():
         for job, lanes in finished_lanes(run).items():
             if any(lane.executions for lane in lanes) and lanes[0].unit == "execution":
-                trend, edges = trends.of_lanes(lanes), max(lane.edges for lane in lanes)
+                trend = trends.of_lanes(lanes)
+                edges = max(lane.edges for lane in lanes)
                 points[run.name][job] = NightPoint(edges, (trend and trend["speed"]) or None)
     unlogged: dict[str, LoggedRun] = {}
     for job, history in histories.items():
@@ -79,7 +80,8 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
             speed = entry.executions / entry.cpu_s if entry.cpu_s else None
             point = NightPoint(max(entry.edges, corpus_edges), speed)
             if entry.counts_once != history.counts_once:  # the line would seem to collapse
-                point, corpus_edges = NightPoint(None, speed), 0
+                point = NightPoint(None, speed)
+                corpus_edges = 0
             points[entry.run][job] = point
             if entry.run not in runs and entry.time_s <= until_s:
                 outline = LoggedRun(entry.run, first_s=entry.time_s, last_s=entry.time_s)

@@ -103,7 +103,9 @@ class Page:
     """The HTML report of a state directory. Its parts can be rendered again after a change."""
 
     def __init__(self, facts: PageFacts, registry: Registry, wanted: PageOptions) -> None:
-        self._facts, self._registry, self._wanted = facts, registry, wanted
+        self._facts = facts
+        self._registry = registry
+        self._wanted = wanted
         self._macros: Any = _TEMPLATES.get_template("bug.html").module
         self._bugs: list[Bug] = []
         self._all_runs: list[LoggedRun] = []
@@ -146,17 +148,16 @@ class Page:
 
     def read_bugs(self) -> None:
         """Reload the crashes and group them. A withheld crash has no influence on any group."""
-        wanted, crashes = self._wanted, self._facts.crashes()
+        wanted = self._wanted
+        crashes = self._facts.crashes()
         if wanted.run is not None:
             crashes = [*filter(self._is_of_run, crashes)]
         shown = [
             it for it in crashes if not (wanted.public and sensitive.reason(it, self._registry))
         ]
         self._withheld = len(crashes) - len(shown)
-        known, reasons = (
-            {(id(it.crash), it.accepted): it for it in self._bugs},
-            self._reasons(shown),
-        )
+        known = {(id(it.crash), it.accepted): it for it in self._bugs}
+        reasons = self._reasons(shown)
         each = ((crash, reasons.get(crash.id)) for crash in shown)
         self._bugs = [known.get((id(it), why)) or self._bug(it, why) for it, why in each]
         groups = groups_of(self._facts.home, [bug.crash for bug in self._bugs])
@@ -185,7 +186,8 @@ class Page:
         regressed one.
         """
         bugs = {bug.crash.id: bug for bug in self._bugs}
-        firsts, others = [], []
+        firsts = []
+        others = []
         changed = self._nights[-1].bugs if self._nights else []
         news: dict[str, str] = {
             crash: ChangeKind.NEW
@@ -208,7 +210,8 @@ class Page:
                 others.append((bug, Membership(name, texts, (), seen_s([bug.crash]), kind)))
 
         def urgency(item: tuple[Bug, Membership]) -> tuple[float, ...]:
-            bug, group = item[0], item[1].group
+            bug = item[0]
+            group = item[1].group
             state = URGENCY.index(bug.state)
             return bug.rank, *harm[bug.crash.id], -len(group.crashes), state, -bug.crash.first_s
 
@@ -223,7 +226,8 @@ class Page:
 
     def runs(self) -> Markup:
         """Render the sections that follow the bugs, and draw the charts of the summary."""
-        jobs, most = self._jobs, 32
+        jobs = self._jobs
+        most = 32
         ends = [job.finished for run in self._runs for job in run.jobs.values()]
         names = [name for run in self._runs for name in run.jobs]
         crashes = [bug.crash for bug in self._bugs]

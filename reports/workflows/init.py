@@ -145,7 +145,8 @@ def _jobs(selections: tuple[str, ...], *, is_matrix: bool) -> tuple[list[str], l
     else:
         texts = selected(selections, ())
         lines = list(dict.fromkeys(map(short_form, texts)))
-    items, registry = [], discover()
+    items = []
+    registry = discover()
     for text in texts:
         with contextlib.suppress(MissingExtraError):  # the action installs it
             items += select([text], registry)

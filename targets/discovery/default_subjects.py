@@ -52,7 +52,8 @@ def entries() -> dict[str, list[Entry]]:
 
 def parsed(file: pathlib.Path, target: str, value: object) -> tuple[list[Entry], list[FarmError]]:
     """Return the entries in the value of one target, and an error for each malformed one."""
-    found, errors = [], []
+    found = []
+    errors = []
     for item in value if isinstance(value, list) else [value]:
         try:
             found.append(_entry(item, file.parent, f"{file}: {target} in [{TABLE}]"))

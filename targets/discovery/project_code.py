@@ -215,7 +215,8 @@ def own_harnesses(
 
 def _harnesses(path: pathlib.Path, options: Options | None) -> list[Part]:
     """Return the harness in a file, or each Fuzz function of the Go package in a folder."""
-    name, selections = os.path.relpath(path), recognized(str(path), options)
+    name = os.path.relpath(path)
+    selections = recognized(str(path), options)
     if not path.is_dir():
         return [Part(name, PartKind.HARNESS, selections, (name,))]
     found = []

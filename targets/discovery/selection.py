@@ -308,7 +308,8 @@ def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pa
 
 def _entry(pattern: Pattern, targets: list[Found]) -> ServerSettings | None:
     """Return the entry that the pattern's subject stands for, or None."""
-    name, argument = pattern.subject, pattern.argument
+    name = pattern.subject
+    argument = pattern.argument
     if name == "tcp" and argument and len(targets) == 1:
         by_name = server_subjects.takes_servers(targets[0].target)
         return attached_servers.at(argument, targets[0].name) if by_name else None
@@ -422,7 +423,8 @@ def resolved(
 
 def _is_meant(pattern: Pattern, found: Found, name: str) -> bool:
     """Return whether the pattern matches this subject, by its name or else by its package."""
-    wanted, subject = pattern.subject, found.target.subjects[name]
+    wanted = pattern.subject
+    subject = found.target.subjects[name]
     if pattern.fault and subject.package is not None:
         return False
     if wanted is None or fnmatch.fnmatchcase(name, wanted):

@@ -152,7 +152,8 @@ class Envelope(bytes):
     def of(cls, sender: str, message: object) -> Envelope:
         """Return the datagram for a message."""
         envelope = cls()
-        envelope.sender, envelope.message = sender, message
+        envelope.sender = sender
+        envelope.message = message
         return envelope
 
 

@@ -159,7 +159,8 @@ class Reference(OnMariaDB):
 
     async def begin(self, pool: int) -> None:
         """Create a fresh proxy."""
-        self.pool, self.now_s = pool, 0.0
+        self.pool = pool
+        self.now_s = 0.0
         self._proxy = Proxy(dataclasses.replace(self._settings, max_connections=pool))
 
     async def pause(self, seconds: float) -> None:

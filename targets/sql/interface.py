@@ -16,7 +16,10 @@ MAX_CHOICES: Final = 16
 """The maximum number of option bytes. They follow a NUL; an earlier NUL is part of the text."""
 MYSQL: Final = "mysql"
 POSTGRESQL: Final = "postgresql"
-COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "list-length"
+COMMENTS = "comments"
+WHITESPACE = "whitespace"
+CASE = "case"
+LIST_LENGTH = "list-length"
 WORDS: Final = {
     "hides": (
         "booleans", "null", "signs", "types", "trailing-points", "hexadecimal", "bit-numbers",

@@ -26,7 +26,9 @@ class Clock:
 
     def count(self, work_s: Callable[[], float]) -> None:
         """Read the effort from this function and from `add`, and no longer from the CPU's clock."""
-        self._read, self._added_s, self.is_counted = work_s, 0.0, True
+        self._read = work_s
+        self._added_s = 0.0
+        self.is_counted = True
 
     def add(self, work_s: float) -> None:
         """Count work that usually takes this long. The CPU's clock notices it by itself."""

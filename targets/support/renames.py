@@ -67,7 +67,8 @@ def earlier(root: pathlib.Path, location: Location) -> Iterator[Location]:
         if change is None or found is None:
             return
         yield found
-        location, revision = found, change.before
+        location = found
+        revision = change.before
 
 
 def was_removed(root: pathlib.Path, location: Location) -> bool:
@@ -153,9 +154,11 @@ def _holds(text: str, definition: str) -> bool:
 def _before(change: _Change, location: Location) -> Location | None:
     """Return where the content of a location was before the change that introduced it."""
     file, name = location
-    suffix, text = pathlib.PurePath(file).suffix, change.text(change.after, file)
+    suffix = pathlib.PurePath(file).suffix
+    text = change.text(change.after, file)
     deleted = change.files("D", suffix)
-    old_file, old_text = file, change.text(change.before, file)
+    old_file = file
+    old_text = change.text(change.before, file)
     if not old_text:
         texts = {other: change.text(change.before, other) for other in _nearest(deleted, file)}
         old_file = _most_similar(text, texts)

@@ -63,7 +63,9 @@ def grounds_of(data: bytes, doubt: str) -> Grounds:
         rules, evidence = tuple(map(str, stored["rules"])), str(stored["evidence"])
         weakness = int(stored["weakness"])
     except (LookupError, TypeError, ValueError, OverflowError):
-        rules, evidence, weakness = (), "", 0
+        rules = ()
+        evidence = ""
+        weakness = 0
     if not doubt:
         return Grounds(rules, evidence)
     return Grounds(rules, weakness=min(weakness, _WEAKEST) if weakness > 0 else UNRANKED)

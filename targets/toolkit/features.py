@@ -118,7 +118,8 @@ def declarations(features: Any) -> list[str]:
 def require_valid(features: Any, where: str) -> None:
     """Raise FarmError if a feature has a negative number, or a word that it does not offer."""
     for field in dataclasses.fields(features):
-        value, choices = getattr(features, field.name), field.metadata.get("choices")
+        value = getattr(features, field.name)
+        choices = field.metadata.get("choices")
         if isinstance(value, int | float) and not value >= 0:
             raise FarmError(f"{where}: {_key(field)} = {value}: give a number of 0 or more")
         for word in value if isinstance(value, tuple) else (value,):

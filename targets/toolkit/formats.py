@@ -165,7 +165,8 @@ def samples(name: str, max_size_bytes: int) -> tuple[bytes, ...]:
     """
     from fuzzfarm.targets.toolkit import drawing  # most commands only need the names
 
-    form, rng = FORMATS[name], random.Random(0)
+    form = FORMATS[name]
+    rng = random.Random(0)
 
     def generate() -> bytes:
         return form.plain(form.loaded().build(drawing.from_random(rng)))

@@ -48,7 +48,8 @@ def repetitions(value: str | bytes) -> list[tuple[str | bytes, int]]:
     if not SHORT < len(value) <= MOST_SEARCHED:
         return [(value, 1)]
     text = value if isinstance(value, str) else value.decode("latin-1")
-    pieces, position = [], 0
+    pieces = []
+    position = 0
     for run in _RUN.finditer(text):
         if len(run[0]) < _LEAST_RUN:
             continue

@@ -45,7 +45,9 @@ class Violation(AssertionError):
                 lines.append(f"  {label} {shown(value)}")
         super().__init__("\n".join(lines))
         self.oracle = oracle if key is None else key
-        self.summary, self.detail, self.facts = oracle, detail, facts
+        self.summary = oracle
+        self.detail = detail
+        self.facts = facts
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 

@@ -45,7 +45,8 @@ class SourceLine(NamedTuple):
     @classmethod
     def of(cls, frame: FrameType, line: int, part: Part) -> SourceLine:
         """Return a line of the function that a frame runs."""
-        file, function = frame.f_code.co_filename, frame.f_code.co_qualname
+        file = frame.f_code.co_filename
+        function = frame.f_code.co_qualname
         function = _COMPREHENSION.sub("", function)
         code = linecache.getline(file, line).strip()
         return cls(str(frame.f_globals["__name__"]), function, file, line, code, part)
@@ -106,7 +107,8 @@ class LastLine:
             self.executed[place] = str(frame.f_globals["__name__"])
         elif event == "return":
             self._depth -= 1
-            raised, handled = self._raised.pop(frame, None), self._handled.pop(frame, None)
+            raised = self._raised.pop(frame, None)
+            handled = self._handled.pop(frame, None)
             # Python sends no trace event when `finally`, `with` or `except` re-raises.
             if raised is None and handled is not None and not _is_returning(frame):
                 raised = handled
@@ -119,10 +121,12 @@ class LastLine:
             frames = traceback.walk_tb(raised)
             own = [(inner, line) for inner, line in frames if self.is_own(inner)]
             inner, line = own[-1] if own else (frame, frame.f_lineno)
-            self.found, self._result = SourceLine.of(inner, line, Part.RAISED), None
+            self.found = SourceLine.of(inner, line, Part.RAISED)
+            self._result = None
         elif result is None or result is not self._result:
             # A wrapper that only passes a result on says less than the function that made it.
-            self.found, self._result = SourceLine.of(frame, last_line, Part.RETURNED), result
+            self.found = SourceLine.of(frame, last_line, Part.RETURNED)
+            self._result = result
 
 
 def _is_returning(frame: FrameType) -> bool:
@@ -132,7 +136,8 @@ def _is_returning(frame: FrameType) -> bool:
 
 def function_at(file: str, line: int) -> str:
     """Return the qualified name of the innermost function that has a line of a source file."""
-    found, waiting = "<module>", [compile("".join(linecache.getlines(file)), file, "exec")]
+    found = "<module>"
+    waiting = [compile("".join(linecache.getlines(file)), file, "exec")]
     while waiting:
         code = waiting.pop(0)
         if any(number == line for _, _, number in code.co_lines()) and code.co_name[0] != "<":
@@ -161,7 +166,8 @@ def clear_caches(modules: Sequence[str]) -> None:
 def watching(modules: Sequence[str]) -> Iterator[LastLine]:
     """Yield the tracer of the calls into these modules and their submodules within this context."""
     clear_caches(modules)
-    tracer, previous = LastLine(modules), sys.gettrace()
+    tracer = LastLine(modules)
+    previous = sys.gettrace()
     sys.settrace(tracer.on_call)
     try:
         yield tracer

@@ -11,7 +11,10 @@ from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.wasm.inputs.module import Signature
 from fuzzfarm.targets.wasm.reference.numeric import is_nan
 
-NOTHING, HEADER, SECTIONS, ALL = "nothing", "header", "sections", "all"
+NOTHING = "nothing"
+HEADER = "header"
+SECTIONS = "sections"
+ALL = "all"
 """The depths to which a loader validates a module."""
 MVP: Final = "mvp"
 PROPOSALS: Final = (

@@ -53,7 +53,8 @@ def _listed(package: str) -> set[str]:
     output = _LastWarning()
     logger = logging.getLogger("unearth")
     logger.addHandler(output)
-    propagate, logger.propagate = logger.propagate, False
+    propagate = logger.propagate
+    logger.propagate = False
     try:
         found = _searched(package, [indexes.with_login(url, environ) for url in addresses], links)
     except (httpx2.HTTPError, OSError, ValueError) as error:

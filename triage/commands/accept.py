@@ -97,7 +97,8 @@ def _accept(home: Home, found: Found, crash: Crash, registry: Registry, terms: _
     decided = before = rulings.read(rulings.place(found))
     others = acceptances.neighbours(home, crash)
     group = acceptances.group_members(home, crash, others, before)
-    members, causes = [crash], {}
+    members = [crash]
+    causes = {}
     if terms.group:
         members = group
         causes = {cause.crash: cause for cause in causes_of(group, crash.id, found)}

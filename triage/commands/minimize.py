@@ -116,7 +116,8 @@ class _ProgressPrinter:
 
 
 def _line(done: Minimized, home: pathlib.Path | None) -> str:
-    crash, result = done.crash, done.result
+    crash = done.crash
+    result = done.result
     effort = f"{result.executions:,} executions in {result.seconds:.1f} s"
     if not result.reproducible:
         other = f" in the same way, but as {', '.join(done.others)}" if done.others else ""

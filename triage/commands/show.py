@@ -86,7 +86,8 @@ def _group_of(crash: Crash, store: Home) -> Group:
 
 def _group_lines(group: Group, most: int | None, options: str) -> Iterator[str]:
     """Yield the section about a group of several crashes, with at most `most` of them."""
-    count, listed = len(group.members), group.members[:most]
+    count = len(group.members)
+    listed = group.members[:most]
     if count == 1:
         return
     yield f"group of {count:,} crashes with the same probable cause, the simplest first"

@@ -70,7 +70,9 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
 
     Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict.
     """
-    times, on, effort = given["times"], given["on"], _effort(given["executions"])
+    times = given["times"]
+    on = given["on"]
+    effort = _effort(given["executions"])
     if times < 1:
         raise FarmError(f"--times {times}: give a number of at least 1")
     if bool(crash_ids) == everything:
@@ -133,7 +135,8 @@ def _selections(crash: Crash) -> list[str | None]:
 
 
 def _line(done: Verified) -> str:
-    trial, crash = done.trial, done.crash
+    trial = done.trial
+    crash = done.crash
     version = f" on {trial.version}" if trial.version else ""
     why = f" ({trial.reason})" if trial.reason and crash.state == "flaky" else ""
     if done.gap:
@@ -142,7 +145,8 @@ def _line(done: Verified) -> str:
     others = f"; the same input also triggers {', '.join(done.others)}" if done.others else ""
     evidence = f"\n  {safe(done.fix.grounds)}" if done.fix else ""
     if done.is_incomplete:
-        why, evidence = " (incomplete fix)", f"\n  this input still fails: {shown_input(crash)}"
+        why = " (incomplete fix)"
+        evidence = f"\n  this input still fails: {shown_input(crash)}"
     return (
         f"{crash.id}  {crash.state}{why}: {trial.failed} of {trial.tries} replays failed{version}"
         f"{others}  {safe(crash.title)}{evidence}"

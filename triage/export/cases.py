@@ -118,7 +118,8 @@ def case_of(
 ) -> ExportCase:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
     _require_usable_input(crash)
-    stored, crash = crash, subject_identity.followed(crash)
+    stored = crash
+    crash = subject_identity.followed(crash)
     pattern = parse(crash.example.selection)
     found = registry.found.get(pattern.target)
     if found is None:

@@ -278,7 +278,8 @@ def _test(case: ExportCase, calls: isolated.AdapterCalls, others: Iterable[str])
         if calls.imports:
             inside = textwrap.indent("\n".join([*calls.imports, "", call]), "    ")
             call = f"with embedded():\n{inside}"
-        test, rest = call, []
+        test = call
+        rest = []
     prepare = [case.call.deferred()] if case.call else []
     return [*prepare, _function(case, "\n".join([*first, test])), *rest]
 
@@ -293,7 +294,8 @@ def _title(crash: Crash) -> str:
 
 
 def _docstring(case: ExportCase, closure: Closure) -> str:
-    crash, subject = case.crash, case.subject
+    crash = case.crash
+    subject = case.subject
     origin = (
         f"target {case.found.name}, check {case.pattern.check} ({case.check.summary}), subject "
         f"{case.pattern.subject} ({subject.summary})"
@@ -314,7 +316,8 @@ def _docstring(case: ExportCase, closure: Closure) -> str:
 
 def _requirements(case: ExportCase, closure: Closure) -> Iterator[str]:
     """Yield what to install. On an index, a local package's name may be a stranger's."""
-    released, local = [], []
+    released = []
+    local = []
     for text in requirements.needed(case, closure):
         name = requirements.name_in(text)
         if name == requirements.canonical(case.subject.package or ""):

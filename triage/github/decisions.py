@@ -62,10 +62,12 @@ def _limited(
 ) -> Iterator[Action]:
     """Yield the new issues that the limits allow, and postpone the others."""
     allowed = max(0, rules.cap - filed_today(view, rules.now_s))
-    option, why = "--cap", f"the cap of {rules.cap} new issues in 24 hours is reached"
+    option = "--cap"
+    why = f"the cap of {rules.cap} new issues in 24 hours is reached"
     if rules.limit is not None and rules.limit <= allowed:
         allowed = rules.limit
-        option, why = "--limit", f"the limit of {rules.limit} new issues for one run is reached"
+        option = "--limit"
+        why = f"the limit of {rules.limit} new issues for one run is reached"
     yield from new[:allowed]
     for create in new[allowed:]:
         reason = f"{why}; a later run will file it"

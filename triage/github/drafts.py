@@ -65,7 +65,9 @@ class Drafter:
         return IssueDraft(title, draft.labels, text, comment)
 
     def _unhidden(self, action: Action, thread: Thread | None) -> IssueDraft:
-        crash, text, comment = action.crash, "", ""
+        crash = action.crash
+        text = ""
+        comment = ""
         match action:
             case Create():
                 text = body.issue(crash, self.content_of(crash), action.others, action.group)

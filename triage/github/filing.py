@@ -110,7 +110,9 @@ class Filing:
 
     def post(self, notice: Notice) -> Done:
         """Close an issue if the notice asks for that, and post its comment."""
-        thread, comment, text = notice.thread, self.hide(notice.comment), None
+        thread = notice.thread
+        comment = self.hide(notice.comment)
+        text = None
         if notice.closes_as == NOT_PLANNED:
             # One request writes the state and the marker that distinguishes it from a person's.
             text = f"{markers.without_dismissal(thread.body)}\n{markers.dismissal(time.time())}"

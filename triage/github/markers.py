@@ -180,7 +180,8 @@ def read_step(body: str, posted_s: float = 0.0) -> StateMarker | None:
         version = str(json.loads(found[3]))
     except ValueError:  # someone edited it
         return None
-    date, digest = _COMMIT_DATE.search(body), _SOURCE.search(body)
+    date = _COMMIT_DATE.search(body)
+    digest = _SOURCE.search(body)
     committed_s = int(date[1]) if date else 0
     replayed_s = float(replayed[1]) if (replayed := _REPLAYED.search(body)) else 0.0
     code = digest[1] if digest else ""

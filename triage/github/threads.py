@@ -232,7 +232,8 @@ def _ids_in(thread: Thread, crash: Crash) -> frozenset[str]:
 
 def listing(crash: Crash, view: KnownIssues) -> list[Thread]:
     """Return the issues of groups that list the crash, the lowest number first."""
-    names, noted = ids(crash), _noted(crash, view)
+    names = ids(crash)
+    noted = _noted(crash, view)
     found = [
         thread
         for _, thread in sorted(view.threads.items())
@@ -254,7 +255,8 @@ def _noted(crash: Crash, view: KnownIssues) -> int | None:
 
 def _followed(found: CrashIssues, view: KnownIssues) -> CrashIssues:
     """Follow the chain of issues marked as duplicates, and make its end the `target`."""
-    target, passed = found.target, {0}
+    target = found.target
+    passed = {0}
     while target is not None and is_duplicate(target):
         passed.add(target.number)
         if target.original is None:

@@ -304,7 +304,8 @@ class Tracker:
             self._labels.add(name.casefold())
 
     def _maker(self, name: str) -> Callable[[], Label]:
-        colour, about = body.COLOURS.get(name, COLOUR), body.DESCRIPTIONS.get(name, "fuzzfarm")
+        colour = body.COLOURS.get(name, COLOUR)
+        about = body.DESCRIPTIONS.get(name, "fuzzfarm")
         return lambda: self._opened.create_label(name, colour, about)
 
 

@@ -163,7 +163,8 @@ class _Minimization:
         self._began_s = self._clock()
         self._options = options
         self._report = report
-        self._check, self._own = job.selected.check, job.selected.subject.instrument
+        self._check = job.selected.check
+        self._own = job.selected.subject.instrument
         folder.mkdir(parents=True, exist_ok=True)
         self._pool = _pool(job, folder / "pool", options)
         stack.callback(self._pool.close)

@@ -143,7 +143,8 @@ class _Checkpoint:
     def __init__(self, path: pathlib.Path, report: Reporter) -> None:
         self._path = path
         self._report = report
-        self._saved_s, self._saved_bytes = -math.inf, math.inf
+        self._saved_s = -math.inf
+        self._saved_bytes = math.inf
         self._waiting: bytes | None = None
 
     def take(self, progress: MinimizeProgress) -> None:

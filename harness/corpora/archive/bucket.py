@@ -65,7 +65,8 @@ class Bucket:
         endpoint = next(filter(None, map(os.environ.get, ENDPOINTS)), None)
         settings: dict[str, Any] = {"endpoint": endpoint} if endpoint else {}
         self._region = next(filter(None, map(os.environ.get, REGIONS)), DEFAULT_REGION)
-        self._bucket, self._server = bucket, endpoint or "Amazon S3"
+        self._bucket = bucket
+        self._server = endpoint or "Amazon S3"
         self._library: Any = obstore
         # For a missing object, obstore raises FileNotFoundError instead of its NotFoundError.
         self._missing = (exceptions.NotFoundError, FileNotFoundError)
@@ -131,7 +132,8 @@ class Bucket:
     def _reason(self, text: str) -> str:
         found = re.search(r"status code: (\d+) ?([A-Za-z ]*)", text)
         status, phrase = (found[1], found[2].strip()) if found else ("", "")
-        code, region = _element("Code", text), _element("Region", text)
+        code = _element("Code", text)
+        region = _element("Region", text)
         suffix = f" ({code})" if code else ""
         if region or code == "PermanentRedirect" or "redirect without LOCATION" in text:
             wanted = region or "the bucket's region"

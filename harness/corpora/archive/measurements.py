@@ -81,7 +81,8 @@ def _local(home: Home) -> Iterator[tuple[_Version, bytes]]:
         modules = " ".join(file.files).encode(errors="replace")
         if 0 < file.time_s < history_files.MAX_TIME_S and published(modules) == modules:
             location = json.dumps([key.target, key.check, index]).encode("ascii")
-            job, time_ms = hashlib.sha256(location).hexdigest()[:24], round(1000 * file.time_s)
+            job = hashlib.sha256(location).hexdigest()[:24]
+            time_ms = round(1000 * file.time_s)
             name = f"{job}-{time_ms}-{hashlib.sha256(content).hexdigest()[:16]}{SUFFIX}"
             yield _Version(job, time_ms, name), location + b"\n" + content
 

@@ -80,7 +80,8 @@ def edges_with_seeds(job: Job, inputs: Iterable[pathlib.Path]) -> int:
     limit = job.selected.check.max_size_bytes
     sources = filter(pathlib.Path.is_dir, (job.seeds, *job.examples, *job.more_seeds))
     with temporary_folder("fuzzfarm-measure-") as scratch:
-        seeds, store = scratch / "seeds", scratch / "store"
+        seeds = scratch / "seeds"
+        store = scratch / "store"
         stage_seeds(sources, seeds, limit, limit)
         store.mkdir()
         for path in (*seeds.iterdir(), *inputs):
@@ -97,7 +98,8 @@ def _spec(
     needed: Collection[str],
     passed_over: tuple[str, ...],
 ) -> Spec:
-    index, box = scratch / "ledger", scratch / "box"
+    index = scratch / "ledger"
+    box = scratch / "box"
     index.write_bytes(lines_of(dict.fromkeys(needed, NEEDED)))
     box.mkdir()
     return dataclasses.replace(
@@ -114,7 +116,9 @@ def _spec(
 def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, int, bytes | None]:
     """Run a worker, and return its verdicts by input, branches, exit code and last input."""
     verdicts: dict[str, str] = {}
-    limit_s, ended, edges = START_LIMIT_S, None, 0
+    limit_s = START_LIMIT_S
+    ended = None
+    edges = 0
     if job.engine.measure is None:
         raise FarmError(f"{job.name}: engine {job.engine.name} cannot measure a corpus")
     worker = Worker(job.engine.measure(job.setting), spec)

@@ -80,7 +80,9 @@ class Push:
 
         A concurrent writer may have removed a pack that this push relied on.
         """
-        held, before, seen = self._held, set[Input](), None
+        held = self._held
+        before = set[Input]()
+        seen = None
         for _ in range(ROUNDS):
             held.look()
             if seen == held.packs.keys():
@@ -103,7 +105,8 @@ class Push:
         )
 
     def _round(self) -> None:
-        held, known = self._held, imported_packs.read(self._home)
+        held = self._held
+        known = imported_packs.read(self._home)
         # The readable part of a damaged pack was imported, and is uploaded again.
         stale = {name for name in held.packs if known.get(name) is False}
         relied = {
@@ -147,12 +150,14 @@ class Push:
 
     def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[PackedInput]:
         """Yield the inputs that none of these packs has, and verdicts that override the packs'."""
-        present, removed_s = _all(relied.values()), tombstones.times(relied.values())
+        present = _all(relied.values())
+        removed_s = tombstones.times(relied.values())
         for key in local_corpus.keys(self._home):
             indexes = local_corpus.read_indexes(self._home, key)
             known = verdicts.get(key, {})
             for name, file in local_corpus.files(self._home, key).items():
-                letters, before = local_corpus.letters(indexes, name), known.get(name, {})
+                letters = local_corpus.letters(indexes, name)
+                before = known.get(name, {})
                 new = {
                     index: letter
                     for index, letter in letters.items()

@@ -127,7 +127,8 @@ class Holdings:
         name = hashlib.sha256(pack).hexdigest()
         self.place.write(f"{name}{PACK}", pack)
         self.place.write(f"{name}{INDEX}", pack[: index_end(pack)])
-        self.packs[name], self.indexes[name] = len(pack), index
+        self.packs[name] = len(pack)
+        self.indexes[name] = index
         return name
 
     def settle(self, gone: Iterable[str]) -> None:

@@ -72,9 +72,11 @@ def evidence_of(crash: Crash, *, with_wording: bool = False) -> dict[str, Basis]
     if crash.split or crash.example.has_secret or severity_of(crash) == SEVERITIES[0]:
         return {}
     # A check may report an exception as a violation, but a hang in its line is another bug.
-    kind, law = crash.kind, ""
+    kind = crash.kind
+    law = ""
     if kind == "oracle":
-        kind, law = "exception", doubts.property_of(crash.example.data)
+        kind = "exception"
+        law = doubts.property_of(crash.example.data)
     digests: dict[str, Basis] = {}
     traits = [*location_traits(crash, site_of(crash))]
     if with_wording or not has_fields(crash):

@@ -26,7 +26,8 @@ def has_fields(crash: Crash) -> bool:
 
 def demonstrated_traits(crash: Crash) -> Iterator[Trait]:
     """Yield the fact that a crash's demonstration gives, if there is one."""
-    failure, demonstration = crash.example.failure, crash.example.failure.demonstration
+    failure = crash.example.failure
+    demonstration = crash.example.failure.demonstration
     if demonstration is None:
         return
     needs = " and ".join(demonstration.needs)

@@ -96,7 +96,8 @@ def groups_of(
     parts: dict[tuple[bool, bool, bool, str, str, str], list[Crash]] = collections.defaultdict(list)
     for crash in sorted(crashes, key=_simplicity):
         ruled = decided.get(crash.target, rulings.NONE)
-        is_fixed, is_accepted = not crash.is_open, acceptance_of(crash, ruled) is not None
+        is_fixed = not crash.is_open
+        is_accepted = acceptance_of(crash, ruled) is not None
         apart = ""
         if crash.split or ruled.keeps_apart(crash):
             apart = crash.id
@@ -211,7 +212,8 @@ def _group(
     members: Sequence[Crash], clues: Sequence[tuple[int, Clue]], spectra: Mapping[str, Spectrum]
 ) -> Group:
     """Return a group with the strongest clue of each kind that holds for all its members."""
-    names, facts = ids(members), dict[int, str]()
+    names = ids(members)
+    facts = dict[int, str]()
     for kind, clue in clues:
         if len(names) >= clue.least and names <= clue.crashes:
             facts.setdefault(kind, clue.fact)

@@ -97,9 +97,12 @@ class Coordinator:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._nodes, self._shipment, self._hub, self._merger = parts
-        self._stop, self._most_workers, self._clock = stop, most_workers, clock
+        self._stop = stop
+        self._most_workers = most_workers
+        self._clock = clock
         plan = parts.shipment.plan
-        self._plan, self._options = plan, plan.options
+        self._plan = plan
+        self._options = plan.options
         jobs = [
             Work(
                 job.name,
@@ -153,7 +156,8 @@ class Coordinator:
             raise broke
 
     def _started(self) -> RunStarted:
-        options, cores = self._options, 0
+        options = self._options
+        cores = 0
         with contextlib.suppress(SchedulerLostError):  # the loop reports it
             cores = sum(self._cores(member.cores) for member in self._nodes.members())
         return run_started(options, self._plan.jobs)._replace(parallel=cores, distributed=True)
@@ -208,7 +212,8 @@ class Coordinator:
                 self._board.add(stay.key, stay.host, self._cores(stay.member.cores))
         stays = list(self._roster.stays.values())
         if self._began_s is None and stays and (is_first or now_s > self._reminded_s + REMINDER_S):
-            self._reminded_s, nodes = now_s, counted(len(stays), "node")
+            self._reminded_s = now_s
+            nodes = counted(len(stays), "node")
             text = f"sending the project to {nodes}; the budget starts when one is ready"
             again = f"still sending the project to {nodes}, or building its environment there"
             yield self._envelope(Noticed(text if is_first else again))
@@ -245,14 +250,16 @@ class Coordinator:
     def _refuse_homeless(self) -> Iterator[Envelope]:
         """Give up the jobs that no node can run, unless a lost node may still come back."""
         for job in self._board.homeless():
-            is_lost, has_ended = job in self._lost_s, job in self._ended
+            is_lost = job in self._lost_s
+            has_ended = job in self._ended
             if is_lost and not has_ended and self._clock() - self._lost_s[job] < ABSENCE_S:
                 continue
             if not has_ended:
                 cause = "the nodes that can run it were lost" if is_lost else "no node can run it"
                 reasons = "; ".join(reason for reason, _ in self._reasons[job].most_common(3))
                 message = f"{cause}: {reasons}" if reasons else cause
-                code, is_optional = MissingError.exit_code, job in self._skippable and not is_lost
+                code = MissingError.exit_code
+                is_optional = job in self._skippable and not is_lost
                 yield from self._merger.refuse(job, message, code, is_optional=is_optional)
             self._is_complete = False
             self._board.close(job)
@@ -278,7 +285,8 @@ class Coordinator:
             yield from self._drop(news.stay, error)
 
     def _take_survey(self, news: Surveyed) -> Iterator[Envelope]:
-        stay, cores = news.stay, self._cores(news.stay.member.cores)
+        stay = news.stay
+        cores = self._cores(news.stay.member.cores)
         if stay.is_retry:
             self._board.add(stay.key, stay.host, cores)
         for job in self._board.runnable(stay.key) & news.missing.keys():
@@ -304,7 +312,8 @@ class Coordinator:
         report = decode_report(reply)
         if report.number != stay.number:
             raise NodeError(f"it answered order {stay.number} with report {report.number}")
-        stay.number, stay.is_busy = stay.number + 1, False
+        stay.number = stay.number + 1
+        stay.is_busy = False
         problems = self._hub.take(stay.key, report.findings)
         events = self._merger.take(stay.key, report.events)
         self._ended.update(self._board.end(stay.key, report.ended_jobs))

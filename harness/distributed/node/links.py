@@ -67,7 +67,8 @@ class _Link:
 
     def __init__(self, folder: str, workspace: str, cores: int) -> None:
         self._lock = threading.Lock()
-        self._number, self._reply = -1, b""
+        self._number = -1
+        self._reply = b""
         guarded = json.dumps(isolation.of_dask_worker())
         self._log = host.memory_file("log")
         self._socket, theirs = socket.socketpair()
@@ -112,7 +113,8 @@ class _Link:
 
     def _await_reply(self, timeout_s: float, is_cancelled: Callable[[], bool]) -> None:
         """Wait until the reply begins. End the session if nobody wants the reply any more."""
-        poller, end_s = select.poll(), time.monotonic() + timeout_s
+        poller = select.poll()
+        end_s = time.monotonic() + timeout_s
         poller.register(self._socket, select.POLLIN)
         while not poller.poll(CANCEL_CHECK_MS):
             if is_cancelled():

@@ -75,7 +75,8 @@ def obstacle(item: Selected) -> str:
 
 def needs_of(job: Job) -> Needs:
     """Return the needs of a job."""
-    item, described = job.selected, job.selected.subject.described
+    item = job.selected
+    described = job.selected.subject.described
     settings = CommonSettings.of_subject(item.subject)
     needs = Needs(has_sources=item.is_users or bool(item.subject.argument))
     needs.has_python = needs.has_sources and not front_ends.named(item.found.name).is_compiled
@@ -184,7 +185,8 @@ def _add_binary(needs: Needs, program: pathlib.Path) -> None:
     if not elf.is_elf(program):
         return
     needs.binaries.append(program)
-    pending, search_path = [program], os.environ.get("LD_LIBRARY_PATH", "")
+    pending = [program]
+    search_path = os.environ.get("LD_LIBRARY_PATH", "")
     while pending:
         path = pending.pop()
         binary = elf.read(path)

@@ -73,7 +73,8 @@ def unpack(manifest: Manifest, workspace: pathlib.Path, cache: Cache) -> None:
 
 
 def _prepare(workspace: pathlib.Path) -> dict[str, Any]:
-    task, cache = json.loads((workspace / TASK).read_bytes()), Cache()
+    task = json.loads((workspace / TASK).read_bytes())
+    cache = Cache()
     manifest = Manifest.from_bytes(cache.joined(task["manifest"]))
     unpack(manifest, workspace, cache)
     cache.trim()
@@ -106,14 +107,16 @@ def _cause(log: str) -> str:
 
 
 def _watch_lease(workspace: pathlib.Path) -> None:
-    renewed_s, seen = time.monotonic(), 0
+    renewed_s = time.monotonic()
+    seen = 0
     while time.monotonic() - renewed_s < LEASE_S:
         try:
             stamp = (workspace / TASK).stat().st_mtime_ns
         except OSError:
             break
         if stamp != seen:
-            renewed_s, seen = time.monotonic(), stamp
+            renewed_s = time.monotonic()
+            seen = stamp
         time.sleep(0.2)
     remove_tree(workspace)
     os.killpg(0, signal.SIGKILL)

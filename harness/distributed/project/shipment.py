@@ -86,10 +86,12 @@ class Shipment:
         """Send a node what it lacks, and let it make a workspace. Raise NodeError if that fails."""
         node, surveyed = self._survey(call)
         if len(surveyed) == len(self._packages):  # a node that can run nothing gets no files
-            manifest, digests = self._empty_pieces, self._empty_pieces
+            manifest = self._empty_pieces
+            digests = self._empty_pieces
             question: Question = {"requirements": [], "packages": []}
         else:
-            manifest, digests = self._manifest_pieces, self._pieces.digests()
+            manifest = self._manifest_pieces
+            digests = self._pieces.digests()
             question = self._matcher.question(has_environment=True)
         sent_bytes = self._send(call, digests)
         name = f"{self.plan.options.run}-{os.urandom(3).hex()}"
@@ -156,7 +158,8 @@ class Shipment:
             size += len(batch[-1])
             if size >= BATCH_BYTES or digest == digests[-1]:
                 yield batch
-                batch, size = [], 0
+                batch = []
+                size = 0
 
 
 @contextlib.contextmanager

@@ -27,7 +27,8 @@ class CrashEvents:
     """The crashes that a run has reported. Methods yield each event with the name of its job."""
 
     def __init__(self, plan: Plan, crashes: Crashes) -> None:
-        self._crashes, self._home = crashes, plan.home
+        self._crashes = crashes
+        self._home = plan.home
         self._jobs = {job.selected.name: job for job in plan.jobs}
         self.suffix = home_option(plan.home.root) if plan.options.elsewhere else ""
         """The option that printed commands need to find the user's state directory."""

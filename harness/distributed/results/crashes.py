@@ -73,7 +73,8 @@ class Crashes:
     """The crashes of a run on the coordinator."""
 
     def __init__(self, plan: Plan) -> None:
-        self._home, self._run = plan.home, plan.options.run
+        self._home = plan.home
+        self._run = plan.options.run
         self._jobs = {job.selected.name: job for job in plan.jobs}
         found = {job.selected.found.name: job.selected.found for job in plan.jobs}
         self.rulings = {name: rulings.read(rulings.place(it)) for name, it in found.items()}
@@ -96,7 +97,8 @@ class Crashes:
 
     def take(self, node: str, news: CrashNews, paths: Translator) -> None:
         """Store a node's news about a crash. Raise RejectedError if they are not valid."""
-        counts, trials = _counts(news.facts), _trials(news.facts)
+        counts = _counts(news.facts)
+        trials = _trials(news.facts)
         if len(self._ids) >= MAX_IDS:
             raise RejectedError(f"the run has received {MAX_IDS:,} crashes")
         entry = self.entry(node, news.id)
@@ -125,7 +127,8 @@ class Crashes:
             entry.crash = store.include(self._home, crash, self.notices.append)
             self.entries[crash.id] = entry
         if entry.crash.example.data != before.example.data:
-            entry.holders, entry.files = set(), None
+            entry.holders = set()
+            entry.files = None
         if news.files and news.files["input"] == entry.crash.data:
             entry.holders.add(node)
 
@@ -265,7 +268,8 @@ class Crashes:
                 return
             entry.holders.add(node)
             entry.files = entry.files or parcel.files_of(_for_nodes(crash))
-            number, size_bytes = number + 1, size_bytes + sum(map(len, entry.files.values()))
+            number = number + 1
+            size_bytes = size_bytes + sum(map(len, entry.files.values()))
             yield CrashNews(crash.id, files=entry.files)
 
     def current(self, entry: SharedCrash) -> Crash:
@@ -291,7 +295,8 @@ def _is_as_good(entry: SharedCrash | None, files: Mapping[str, bytes]) -> bool:
         return False
     if b'"witnesses":' in files["crash.json"] and len(entry.crash.witnesses) < MOST_OF_ROUTE:
         return False
-    example, data = entry.crash.example, files["input"]
+    example = entry.crash.example
+    data = files["input"]
     return example.failed == example.tries > 0 and example.size_bytes <= len(data)
 
 

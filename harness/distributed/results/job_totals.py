@@ -89,7 +89,8 @@ class JobTotals:
 
     def follow(self, lane: Lane, event: Progress | JobFinished) -> None:
         """Add a worker's work since its previous event to the history, before `lane` takes it."""
-        history, before = self.history, lane.figures
+        history = self.history
+        before = lane.figures
         executions = max(event.executions - before.executions, 0)
         active_s = max(event.active_s - before.active_s, 0.0)
         # A branch that is new to one node may be known to another, so only the gain counts.

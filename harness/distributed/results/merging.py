@@ -69,7 +69,9 @@ class Merger:
     """The state of one distributed run, as far as its events show it. It is not thread-safe."""
 
     def __init__(self, plan: Plan, hub: Hub, clock: Callable[[], float] = time.monotonic) -> None:
-        self._options, self._hub, self._clock = plan.options, hub, clock
+        self._options = plan.options
+        self._hub = hub
+        self._clock = clock
         self._began_s = clock()
         corpora = Corpora(plan.home, plan.options.run)
         self._jobs = {
@@ -112,7 +114,8 @@ class Merger:
             return []
         self._ticked_s = self._clock()
         self._hub.crashes.flush()
-        changed, self._changed = self._changed, set()
+        changed = self._changed
+        self._changed = set()
         return self._envelope((job, self._progress(job)) for job in self._jobs if job in changed)
 
     def lose(self, node: str) -> None:
@@ -140,7 +143,8 @@ class Merger:
 
     def lull_s(self, job: str) -> float:
         """Return the job's fuzzing time on all nodes since it last found anything new."""
-        totals, crashes = self._jobs[job], len(self._crashes.of_job.get(job, ()))
+        totals = self._jobs[job]
+        crashes = len(self._crashes.of_job.get(job, ()))
         history = totals.history
         length_s = totals.lull.length_s(
             history.active_s, edges=history.edges, features=totals.features, others=crashes
@@ -240,12 +244,14 @@ class Merger:
             case Progress():
                 totals.follow(lane, event)
                 lane.note(event)
-                totals.scenario, totals.progressed_s = event.scenario, self._clock() - self._began_s
+                totals.scenario = event.scenario
+                totals.progressed_s = self._clock() - self._began_s
                 totals.discoveries += max(0, event.features - totals.features)
                 totals.features = max(totals.features, event.features)
                 self._changed.add(job)
             case events.JobStarted() if not totals.started or event.restarts > totals.restarts:
-                totals.started, totals.restarts = True, event.restarts
+                totals.started = True
+                totals.restarts = event.restarts
                 yield job, event
             case events.JobReady() if totals.start_s is None:
                 totals.start_s = event.start_s
@@ -265,7 +271,9 @@ class Merger:
                 lane.tests[event.test] = event
             case events.JobFinished():
                 totals.follow(lane, event)
-                lane.figures, lane.is_final, lane.executions_per_s = event, True, 0.0
+                lane.figures = event
+                lane.is_final = True
+                lane.executions_per_s = 0.0
                 self._just_finished.append(lane)
 
     def _end(self, node: str, end: events.RunFinished) -> _Merged:
@@ -291,7 +299,8 @@ class Merger:
 
     def _stored(self) -> _Merged:
         """Yield the events for what the hub has stored since the last call."""
-        published, notices = self._hub.inputs.published, self._hub.crashes.notices
+        published = self._hub.inputs.published
+        notices = self._hub.crashes.notices
         yield from ((job, events.InputKept(name, size)) for job, name, size in published)
         for notice in notices:
             yield from self._once(notice, None, Noticed(notice))

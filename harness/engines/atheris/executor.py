@@ -28,7 +28,8 @@ from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
 Run = Callable[[bytes, Any], object]
 SERVER_EDGES: Final = 1 << 16
 """The number of a server's edges that can be reached before two share a counter."""
-FAILURE_S, EXPENSIVE_S = 1e-4, 0.05
+FAILURE_S = 1e-4
+EXPENSIVE_S = 0.05
 """The estimated cost of an ordinary failure, and that of a hang or of exhausted memory."""
 
 
@@ -65,10 +66,14 @@ class Executor:
         """
         memory = last_input.create(self._context.folder, self.largest_bytes)
         header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
-        start, remember = last_input.HEADER_BYTES, self.recent.append
-        run, subject = self._check(), self._context.loaded.adapter
-        failed, returned = self.failed, self.returned
-        executions, next_milestone = 0, 1
+        start = last_input.HEADER_BYTES
+        remember = self.recent.append
+        run = self._check()
+        subject = self._context.loaded.adapter
+        failed = self.failed
+        returned = self.returned
+        executions = 0
+        next_milestone = 1
 
         def execute(data: bytes) -> ExecutionOutcome | None:
             nonlocal executions, next_milestone
@@ -122,7 +127,8 @@ class Executor:
         except BaseException:  # our own bug must not look like a bug of the subject
             channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)
-        measurement, clock.failed = clock.failed, None
+        measurement = clock.failed
+        clock.failed = None
         if (fingerprint := self.recorder.latest) is None:
             return ExecutionOutcome.IGNORED
         is_new = fingerprint not in self._fingerprints

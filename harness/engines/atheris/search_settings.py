@@ -37,7 +37,8 @@ class SearchSettings:
 
     def __init__(self, context: WorkerContext) -> None:
         self._context = context
-        spec, loaded = context.spec, context.loaded
+        spec = context.spec
+        loaded = context.loaded
         self._check = loaded.check if isinstance(loaded.check, Fuzz) else Fuzz("", "")
         self._harness = harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
         self._flags = harness.flags if harness else {}
@@ -61,7 +62,8 @@ class SearchSettings:
 
     def subject(self, executor: Executor, counters: Counters) -> Subject:
         """Return the code under test for the search."""
-        spec, adapter = self._context.spec, self._context.loaded.adapter
+        spec = self._context.spec
+        adapter = self._context.loaded.adapter
         keeps_form = bool(self._harness and self._harness.mutator)
         is_split = self._check.fields and not (keeps_form or spec.plain_mutations)
         split: Split = load(self._check.fields or "") if is_split else lambda *_: ()
@@ -79,7 +81,9 @@ class SearchSettings:
 
     def setup(self, search: Search, seeds: Sequence[bytes]) -> Setup:
         """Return what the job offers to the strategies. libFuzzer, if any, must be running."""
-        spec, loaded, server = self._context.spec, self._context.loaded, self._context.server
+        spec = self._context.spec
+        loaded = self._context.loaded
+        server = self._context.server
         # Without a clock, nothing would keep a large input from looking like a hang.
         is_limited = spec.deterministic or bool(self._flags.get("max_len"))
         grows = not (is_limited or search.subject.is_ascii or 0 <= spec.executions < SHORT_RUN)

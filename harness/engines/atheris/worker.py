@@ -74,11 +74,14 @@ class AtherisWorker:
     """Whether the search can only mutate the inputs that this process has executed."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, loaded = context.spec, context.loaded
+        spec = context.spec
+        loaded = context.loaded
         if not sys_monitoring.has_atheris() and sys_monitoring.finds_atheris():
             # The supervisor has chosen atheris's corpus index, for which our verdicts do not hold.
             spec = dataclasses.replace(spec, measure=False)
-        self._spec, self._channel, self._loaded = spec, context.channel, loaded
+        self._spec = spec
+        self._channel = context.channel
+        self._loaded = loaded
         self._leaks = context.leaks
         self._settings = SearchSettings(context)
         self._executor = executor = Executor(context, self._settings.max_size, self._milestone)
@@ -177,7 +180,8 @@ class AtherisWorker:
 
     def _run_first(self, seeds: list[bytes]) -> int:
         """Run the initial inputs, and return the number of those that the limit does not count."""
-        spec, search = self._spec, self._search
+        spec = self._spec
+        search = self._search
         for path in spec.inputs:
             search.measure(pathlib.Path(path).read_bytes())
         unkept: list[bytes] = []
@@ -197,7 +201,8 @@ class AtherisWorker:
         return 0 if spec.deterministic else len(spec.inputs)
 
     def _after_batch(self) -> None:
-        search, now_s = self._search, clock.now_s()
+        search = self._search
+        now_s = clock.now_s()
         self._has_searched = True
         if self._nearness is not None:
             self._nearness.keep_first_inputs()
@@ -205,7 +210,8 @@ class AtherisWorker:
             self._send_coverage(SEARCH)
         if search.sample and now_s - self._sampled_s >= SAMPLE_S:
             self._incidence.add(search.sample)
-            search.sample, self._sampled_s = b"", now_s
+            search.sample = b""
+            self._sampled_s = now_s
         if self._has_ticked:
             self._has_ticked = False
             self._after_tick(now_s)
@@ -240,7 +246,8 @@ class AtherisWorker:
         features = search.features.bit_count() + len(stored.unseen)
         if (edges, features, is_loading) == self._sent and origin == SEARCH:
             return
-        self._sent, self._covered_s = (edges, features, is_loading), clock.now_s()
+        self._sent = (edges, features, is_loading)
+        self._covered_s = clock.now_s()
         executions = self._executor.count()
         self._channel.send(
             Coverage(edges, features, origin, executions, is_loading, remembered=remembered)
@@ -262,7 +269,8 @@ class AtherisWorker:
         self._leave(signal.SIGTERM, None)
 
     def _on_tick(self) -> None:
-        self._has_ticked, now_s = True, time.monotonic()
+        self._has_ticked = True
+        now_s = time.monotonic()
         if now_s - self._reported_s >= REPORT_S and not self._channel.busy:
             self._reported_s = now_s
             self._report_on_tick()

@@ -36,16 +36,22 @@ Mutation = Callable[[bytes, int], bytes]
 BATCH_S: Final = 0.005
 VISIT_S: Final = 0.001
 """The effort for the mutations of one parent in a row."""
-FEWEST, MOST = 3, 256
+FEWEST = 3
+MOST = 256
 """The limits of the number of those mutations."""
 GROWTH_BYTES: Final = 4096
 """The number of bytes that mutations may add to a parent."""
 EXECUTION_S: Final = 2e-5
 """The counted work of an execution, before its branches and bytes."""
-BRANCH_S, BYTE_S = 2e-7, 4e-8
-NEW_BRANCH, NEW_COUNT, NEW_CRASH = 1.0, 0.02, 3.0
+BRANCH_S = 2e-7
+BYTE_S = 4e-8
+NEW_BRANCH = 1.0
+NEW_COUNT = 0.02
+NEW_CRASH = 3.0
 """The value of each kind of find for the scheduler."""
-QUIET_S, QUIET_SHARE, PATIENT_S = 0.3, 0.1, 20.0
+QUIET_S = 0.3
+QUIET_SHARE = 0.1
+PATIENT_S = 20.0
 """The search has slowed down if the latest `QUIET_S`, and that share of all effort, brought no new
 branch, and in any case after `PATIENT_S`.
 """
@@ -112,7 +118,8 @@ class Search:
         """The counters of the latest counted execution that passed."""
         self.found_at = 0
         """The number of the latest execution that was kept."""
-        self._counters, self._repeats = subject.counters, repeats
+        self._counters = subject.counters
+        self._repeats = repeats
         self._execute = self._execute_new = subject.execute
         self._account = Account("")
         self._seen = 0
@@ -133,7 +140,8 @@ class Search:
     @property
     def has_slowed_down(self) -> bool:
         """Whether new branches have become rare, so that long measurements delay little."""
-        quiet_s, elapsed_s = clock.now_s() - self._branch_at_s, self.elapsed_s
+        quiet_s = clock.now_s() - self._branch_at_s
+        elapsed_s = self.elapsed_s
         return quiet_s > max(QUIET_S, QUIET_SHARE * elapsed_s) or elapsed_s > PATIENT_S
 
     def guard(self, guarded: Callable[[Execute], Execute]) -> None:
@@ -148,10 +156,12 @@ class Search:
         self._searched_s = self._searched_s or began_s
         while self._undescribed and clock.searching_s() - began_s < BATCH_S:
             self._describe(self._undescribed.pop())
-        turn, before = scheduler.next(), self.subject.executions()
+        turn = scheduler.next()
+        before = self.subject.executions()
         if prepare := self.preparations.get(turn.strategy.name):
             prepare()
-        self._account, self._finds = turn.account, 0.0
+        self._account = turn.account
+        self._finds = 0.0
         # Inputs with new hit counts are long and slow, so they wait until new branches are rare.
         most = 0.25 if self.has_slowed_down else LEAST_COUNTED
         self._credit += min(self._counters.counted_share(self.execution_s), most)
@@ -221,15 +231,19 @@ class Search:
         affordable = int(min(VISIT_S, self._budget_s) / (entry.cost_s or VISIT_S))
         count = max(min(affordable, MOST), FEWEST)
         # The loop below runs for every execution, so it uses local variables.
-        execute, put = self._execute, self._putter(field)
-        news, clear = self._counters.news, self._counters.clear
-        is_counting, max_size = self._is_counting, self.subject.max_size
+        execute = self._execute
+        put = self._putter(field)
+        news = self._counters.news
+        clear = self._counters.clear
+        is_counting = self._is_counting
+        max_size = self.subject.max_size
         start = content = data = field.data
         if not limit:
             limit = min(max_size, len(start) + GROWTH_BYTES)
         limit = max(limit, len(start))
         left = depth
-        self.parent, began_s = entry, clock.searching_s()
+        self.parent = entry
+        began_s = clock.searching_s()
         for _ in range(count):
             try:
                 content = mutation(content, limit)
@@ -246,7 +260,8 @@ class Search:
             if (outcome or news or is_counting) and self._judge(data, outcome):
                 left = 0
             if not left:  # the chain of mutations starts again from the parent
-                content, left = start, depth
+                content = start
+                left = depth
         clock.add(count * (entry.work_s + len(data) * BYTE_S))
         ended_s = clock.searching_s()
         # The clock subtracts measurements, so rounding can make a short visit negative.
@@ -328,7 +343,8 @@ class Search:
         branches = self._counters.take_news() if self._counters.news else 0
         if outcome is ExecutionOutcome.IGNORED or not data:
             return True
-        features, counters = branches, b""
+        features = branches
+        counters = b""
         if self._is_counting and outcome is None:
             counters = self.sample = self._counters.copy()
             features = features_of(counters)
@@ -392,7 +408,8 @@ class Search:
     def _add(self, entry: Entry) -> None:
         # A larger input is only worth its coverage, as its mutations would be cut off.
         if len(entry.data) > self.subject.max_size:
-            entry.data, entry.passes = entry.data[: self.subject.max_size], False
+            entry.data = entry.data[: self.subject.max_size]
+            entry.passes = False
         self.pool.add(entry)
         self._undescribed.append(entry)
 
@@ -401,7 +418,9 @@ class Search:
         parent = self.parent
         if not (0 < len(data) < len(parent.data) and parent.unique) or parent.unique & ~features:
             return False
-        longer, parent.data, parent.is_described = parent.data, data, False
+        longer = parent.data
+        parent.data = data
+        parent.is_described = False
         # Whether the supervisor has already taken the longer one depends on the clock.
         if (folder := self.subject.folder) is not None and not clock.is_counted:
             was_written = parent.is_written

@@ -31,7 +31,9 @@ class Nearness:
     """A listener that traces each kept input once. It uses neither a clock nor chance."""
 
     def __init__(self, search: Search, focus: Focus) -> None:
-        self._search, self.focus, self.tracer = search, focus, Tracer(focus)
+        self._search = search
+        self.focus = focus
+        self.tracer = Tracer(focus)
         self._shortest: dict[int, int] = {}
         self.listeners: list[Callable[[Entry, Trace], object]] = []
         search.listeners.append(self._weigh)
@@ -80,7 +82,8 @@ class Nearness:
 
     def _weigh(self, entry: Entry) -> None:
         trace = self.trace(entry.data)
-        size, shortest = len(entry.data), self._shortest
+        size = len(entry.data)
+        shortest = self._shortest
         is_first = any(size < shortest.get(it, math.inf) for it in trace.points)
         shortest |= {it: min(size, shortest.get(it, size)) for it in trace.points}
         entry.nearness = FIRST if is_first else trace.weight

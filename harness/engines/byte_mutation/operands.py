@@ -25,7 +25,8 @@ MOST_TRIES: Final = 96
 """The number of replacements that are tried one by one for each input."""
 MOST_PLACES: Final = 3
 MOST_REMEMBERED: Final = 200_000
-MOST_WORDS, LONGEST_WORD = 1024, 64
+MOST_WORDS = 1024
+LONGEST_WORD = 64
 STUDY_S: Final = 0.002
 """The counted work of a change to the comparing code."""
 
@@ -42,7 +43,9 @@ class Operands:
         comparing: Comparing,
         served: Callable[[bytes], Sequence[Replacement]] = lambda _: (),
     ) -> None:
-        self._search, self._comparing, self._served = search, comparing, served
+        self._search = search
+        self._comparing = comparing
+        self._served = served
         self._random = search.rng.random
         self._unstudied: list[Entry] = []
         self._tries: list[tuple[Entry, Iterator[bytes]]] = []
@@ -68,7 +71,8 @@ class Operands:
 
     def step(self, budget_s: float) -> None:
         """Try the replacements of the latest inputs one by one, or else random ones."""
-        search, until_s = self._search, clock.searching_s() + budget_s
+        search = self._search
+        until_s = clock.searching_s() + budget_s
         if self._unstudied and (not self._tries or len(self._unstudied) >= STUDIED):
             self._tries += [(entry, self._each(entry)) for entry in self.study()]
         while self._tries:
@@ -86,7 +90,8 @@ class Operands:
 
     def study(self) -> list[Entry]:
         """Record the operands of the latest inputs, and return those inputs, oldest first."""
-        entries, self._unstudied = self._unstudied[-STUDIED:], self._unstudied[:-STUDIED]
+        entries = self._unstudied[-STUDIED:]
+        self._unstudied = self._unstudied[:-STUDIED]
         # A failing input may take a whole time limit.
         entries = [it for it in entries if it.passes or it.repeats <= it.children // 2]
         clock.add(STUDY_S)
@@ -134,7 +139,8 @@ class Operands:
                 yield field.put(data[:at] + wanted + data[at + len(there) :])
 
     def _replace_any(self, data: bytes, max_size: int) -> bytes:
-        chance, pairs = self._random, self._search.parent.operands
+        chance = self._random
+        pairs = self._search.parent.operands
         for _ in range(4 if chance() < 0.75 else 0):
             forms = [*forms_of(*pairs[int(chance() * len(pairs))])] or [(b"", b"")]
             there, wanted = forms[int(chance() * len(forms))][:: 1 if chance() < 0.5 else -1]
@@ -143,13 +149,15 @@ class Operands:
             at = data.find(there, int(chance() * (data.rfind(there) + 1)))
             if at >= 0:
                 return (data[:at] + wanted + data[at + len(there) :])[:max_size]
-        words, at = self._words, int(chance() * (len(data) + 1))
+        words = self._words
+        at = int(chance() * (len(data) + 1))
         word = words[int(chance() * len(words))] if words else bytes((int(chance() * 256),))
         return (data[:at] + word + data[at + (len(word) if chance() < 0.3 else 0) :])[:max_size]
 
     def approach(self, mutation: Callable[[bytes, int], bytes], budget_s: float) -> None:
         """Keep the mutations that bring the operands of some comparison closer than before."""
-        search, closer = self._search, []
+        search = self._search
+        closer = []
         entry = search.pick()
         clock.add(STUDY_S)
         with self._comparing():

@@ -89,7 +89,8 @@ class Pool:
         """Record all branches that an entry takes."""
         carried = entry.branches = branches_of(counters) | entry.first
         for level, shared in enumerate(self._shared):
-            self._shared[level], carried = shared | carried, shared & carried
+            self._shared[level] = shared | carried
+            carried = shared & carried
 
     def pick(self) -> Entry:
         """Return a random entry by its weight. The pool must not be empty."""
@@ -106,7 +107,8 @@ class Pool:
     def _weigh(self) -> None:
         costs = sorted(entry.cost_s for entry in self.entries if entry.cost_s > 0)
         usual_s = costs[len(costs) // 2] if costs else 1.0
-        rarest, rare = self._shared[0] & ~self._shared[1], self._shared[0] & ~self._shared[-1]
+        rarest = self._shared[0] & ~self._shared[1]
+        rare = self._shared[0] & ~self._shared[-1]
 
         def weight(entry: Entry) -> float:
             branches = entry.branches or entry.first

@@ -15,7 +15,8 @@ class StoredInputs:
     """The coverage that the corpus of a byte check is known to have."""
 
     def __init__(self, features: CorpusFeatures, counters: Counters) -> None:
-        self.features, self._counters = features, counters
+        self.features = features
+        self._counters = counters
         self.coverage = features.tests[0]
         self._locations: list[int] = []
         """The key of each counter, without a kind."""

@@ -19,7 +19,8 @@ class _Guided:
     """A guided worker that is replaced by an unguided one if a private name fails it."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, loaded = context.spec, context.loaded
+        spec = context.spec
+        loaded = context.loaded
         self._engine: lifecycle.FuzzingLoop
         if loaded.suite is None:
             from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
@@ -42,7 +43,8 @@ class _Guided:
 
 
 def _make(context: WorkerContext) -> lifecycle.FuzzingLoop:
-    spec, loaded = context.spec, context.loaded
+    spec = context.spec
+    loaded = context.loaded
     hypothesis_setup.share_unicode_tables()
     reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))

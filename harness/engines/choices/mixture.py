@@ -42,7 +42,10 @@ class Mixture:
         clock: Callable[[], float],
         plain: Plain | None = None,
     ) -> None:
-        self._search, self._keep, self._clock, self._plain = search, keep, clock, plain
+        self._search = search
+        self._keep = keep
+        self._clock = clock
+        self._plain = plain
         self._goes_on: GoesOn = lambda: False
         self._direct: DirectSearch | None = None
         # A server's failure may not happen twice, and its time hides that of Hypothesis anyway.
@@ -53,7 +56,9 @@ class Mixture:
 
     def run_batch(self, goes_on: GoesOn) -> None:
         """Run a batch of one strategy, which ends early when `goes_on` returns False."""
-        turn, began_s, finds = self._scheduler.next(), self._clock(), self._finds()
+        turn = self._scheduler.next()
+        began_s = self._clock()
+        finds = self._finds()
         self._goes_on = lambda: self._clock() < began_s + BATCH_S and goes_on()
         turn.strategy.step(BATCH_S)
         cost_s = max(self._clock() - began_s, 1 / COUNTED_PER_S)
@@ -67,12 +72,15 @@ class Mixture:
             self._scheduler = self._new_scheduler()
 
     def _new_scheduler(self) -> Scheduler:
-        direct, explorer, batch = self._direct, self._search.explorer, self._batch
+        direct = self._direct
+        explorer = self._search.explorer
+        batch = self._batch
         floor = STEERED_MUTATION if explorer.is_steered else 0.05
         step = batch(functools.partial(self._repeat, explorer.step))
         strategies = [Strategy("choices", step, weight=0.2, floor=floor)]
         if self._plain is not None:
-            run, is_owed = batch(self._plain.run), self._plain.is_owed
+            run = batch(self._plain.run)
+            is_owed = self._plain.is_owed
             strategies.append(Strategy("hypothesis", run, weight=0.05, floor=0.03))
             strategies.append(Strategy("first run", run, weight=0, floor=0.1, is_ready=is_owed))
             if direct is None:
@@ -96,7 +104,8 @@ class Mixture:
         return lambda _planned_s: run(self._goes_on)
 
     def _finds(self) -> int:
-        explorer, failures = self._search.explorer, len(self._search.fingerprints)
+        explorer = self._search.explorer
+        failures = len(self._search.fingerprints)
         if self._direct is None:
             return failures + explorer.finds
         # The explorer's other features lag behind, so it would be paid for finding them again.

@@ -29,7 +29,9 @@ class Planned:
     ) -> None:
         loaded = around.context.loaded
         self._planner: Planner = load(reference)(loaded.adapter, rng)
-        self._drawn, self._explorer, self._around = drawn, explorer, around
+        self._drawn = drawn
+        self._explorer = explorer
+        self._around = around
         self._canaries: list[tuple[Any, Any]] = []
         if loaded.detectors is not None:
             loaded.detectors.steering = SinkHints(lambda *pair: self._canaries.append(pair))
@@ -44,7 +46,8 @@ class Planned:
 
     def run(self, data: bytes, *, may_replace: bool = False) -> bool | None:
         """Run an input, and return whether it has new coverage, or None if it is too long."""
-        around, choices = self._around, self._drawn.choices(data)
+        around = self._around
+        choices = self._drawn.choices(data)
         if choices is None:
             return None
         self._canaries.clear()
@@ -67,7 +70,8 @@ class Planned:
 
     def _try(self, data: bytes) -> str | None:
         """Run an input, and return the fingerprint of its failure. Record only a new failure."""
-        choices, recorder = self._drawn.choices(data), self._around.recorder
+        choices = self._drawn.choices(data)
+        recorder = self._around.recorder
         try:
             if choices is not None:
                 self._explorer.execute(ConjectureData.for_choices(choices))

@@ -90,7 +90,8 @@ class GuidedProvider(HypothesisProvider):
         self._variety: dict[Hashable, int] = {}
         self._of_site: dict[Hashable, list[Any]] = {}
         """The values that each strategy has drawn in a narrow test case."""
-        self._data, self._choices = data, choices
+        self._data = data
+        self._choices = choices
         self._tokens = tokens
         self._count = len(tokens)
         self._at = 0
@@ -128,7 +129,8 @@ class GuidedProvider(HypothesisProvider):
         if self._lost:
             self._lost -= 1
             return
-        at, depth = self._at, 1
+        at = self._at
+        depth = 1
         while at < self._count and depth:
             token = self._tokens[at]
             at += 1
@@ -228,7 +230,8 @@ class GuidedProvider(HypothesisProvider):
 
     def _is_too_costly(self) -> bool:
         """Return whether to stop, so that each doubling of the cost gets about the same effort."""
-        before, self._cost = self._cost, costs.spent()
+        before = self._cost
+        self._cost = costs.spent()
         if self._cost <= before or self._rng is None:
             return False
         return self._rng.random() > (costs.TYPICAL + before) / (costs.TYPICAL + self._cost)
@@ -247,7 +250,8 @@ class GuidedProvider(HypothesisProvider):
 
     def _reused(self, site: Hashable, earlier: Sequence[Any], constraints: Any) -> Any:
         """Sometimes return a value that this test case has drawn before, and otherwise None."""
-        rng, bias = self._rng, self._bias
+        rng = self._rng
+        bias = self._bias
         if not earlier or rng is None:
             return None
         # Hypothesis itself limits a test case to some of the rules.
@@ -268,7 +272,8 @@ class GuidedProvider(HypothesisProvider):
 
 def _is_wide(constraints: Any) -> bool:
     """Return whether the range is so wide that random draws rarely repeat a value."""
-    least, most = constraints.get("min_value"), constraints.get("max_value")
+    least = constraints.get("min_value")
+    most = constraints.get("max_value")
     return least is None or most is None or most - least >= _WIDE
 
 
@@ -299,7 +304,8 @@ class ChoiceRecorder(DataObserver):
         self._at = last_input.HEADER_BYTES + len(before)
         self._header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
         memory[last_input.HEADER_BYTES : self._at] = before
-        self._header[0], self._header[1] = len(before) + 1, execution
+        self._header[0] = len(before) + 1
+        self._header[1] = execution
 
     def note(self, value: Any) -> None:
         """Append one choice to the file, unless the file is full."""

@@ -226,7 +226,8 @@ class CaseSearch:
 
     def reach(self) -> Reach:
         """Return the coverage of this search together with that of its stored test cases."""
-        pool, parents = self.explorer.pool, self.explorer.stored
+        pool = self.explorer.pool
+        parents = self.explorer.stored
         stored = StoredCoverage() if parents is None else parents.coverage
         remembered = len(stored.unseen_branches)
         features = pool.features + len(stored.unseen)
@@ -246,7 +247,8 @@ class CaseSearch:
     def shrink(self, spent_s: float, clock: Callable[[], float]) -> None:
         """Work on the next waiting failure, unless that has used up its share of `spent_s`."""
         if self._shrinking_s <= SHRINK_SHARE * spent_s and (waiting := self.unfinished()):
-            before_s, before = clock(), self.explorer.executions
+            before_s = clock()
+            before = self.explorer.executions
             min(waiting, key=lambda examples: examples.attempts).work()
             self._shrinking_s += clock() - before_s
             self._shrinking_executions += self.explorer.executions - before
@@ -319,7 +321,8 @@ class CaseSearch:
         return fingerprint
 
     def _record_failure(self, error: BaseException, data: ConjectureData) -> str:
-        around, recorder = self._around, self._around.recorder
+        around = self._around
+        recorder = self._around.recorder
         let_go(error)
         # The key of a violation already names its cause.
         is_studied = around.finds_causes and is_cheap(error) and not isinstance(error, Violation)

@@ -106,7 +106,8 @@ class CaseStore:
         elif explorer.passed is None:
             self.record(item, added=False, failed=explorer.failed)
         else:
-            size, keys = explorer.latest_size, explorer.latest_keys
+            size = explorer.latest_size
+            keys = explorer.latest_keys
             self._backlog.judge_by_features(item, size, keys, explorer.stored.test)
 
     def drop(self, item: SharedInput) -> None:
@@ -129,7 +130,8 @@ class CaseStore:
         self.store(data)
         explorer = search.explorer
         if self._features is not None and explorer.stored is not None:
-            name, keys = hashlib.sha256(data).hexdigest(), explorer.latest_keys
+            name = hashlib.sha256(data).hexdigest()
+            keys = explorer.latest_keys
             self._features.record(name, explorer.latest_size, keys, explorer.stored.test)
 
     def store(self, data: bytes) -> None:

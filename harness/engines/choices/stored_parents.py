@@ -45,7 +45,8 @@ class StoredParents:
     """
 
     def __init__(self, test: int, coverage: StoredCoverage) -> None:
-        self.test, self.coverage = test, coverage
+        self.test = test
+        self.coverage = coverage
         self._parents: list[_Parent] = []
 
     def __len__(self) -> int:
@@ -72,7 +73,8 @@ class StoredParents:
         return choices[: -1 - int(rng.expovariate(0.7))]
 
     def _value(self, index: int) -> float:
-        parent, coverage = self._parents[index], self.coverage
+        parent = self._parents[index]
+        coverage = self.coverage
         unseen = coverage.unseen.intersection(parent.measured.features)
         branches = len(branches_in(unseen) & coverage.unseen_branches)
         return (len(unseen) + BRANCH_VALUE * branches) / (1 + parent.mutants) ** 2

@@ -61,7 +61,9 @@ class ChoicesWorker:
     """The state of a worker that runs one `CaseSearch`."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
         self._spec = spec
         self._channel = channel
         self._loaded = loaded
@@ -145,7 +147,8 @@ class ChoicesWorker:
 
         This never returns.
         """
-        search, shelf = self._search, self._shelf
+        search = self._search
+        shelf = self._shelf
         self._watch.start()
         stopwatch.start()
         signal.signal(signal.SIGTERM, self._leave)
@@ -230,7 +233,8 @@ class ChoicesWorker:
         return self._former if self._former and revisions.is_former(stored) else self._search
 
     def _report_coverage(self, origin: str) -> None:
-        reach, executions = self._search.reach(), self._search.explorer.executions
+        reach = self._search.reach()
+        executions = self._search.explorer.executions
         is_loading = self._shelf.is_loading
         self._channel.send(
             Coverage(origin=origin, executions=executions, is_loading=is_loading, **reach._asdict())

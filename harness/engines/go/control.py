@@ -96,7 +96,9 @@ class Control:
         """Run the input for at most `limit_s` seconds, without counting the test's set-up."""
         # Go's largest stack needs 768 MiB while it grows.
         most_mib = int(self.variables["FUZZFARM_MEMORY_MIB"]) + 1024
-        code, allowed_s, has_started = None, SET_UP_S, False
+        code = None
+        allowed_s = SET_UP_S
+        has_started = False
         with contextlib.closing(BinaryProcess(self.command, variables)) as process:
             watch = Stopwatch(process.pid)
             while code is None and watch.read() < allowed_s and watch.resident_mib < most_mib:
@@ -104,7 +106,9 @@ class Control:
                 output = process.read()[0]
                 self.on_poll()
                 if not has_started and _STARTED.search(output):
-                    watch, allowed_s, has_started = Stopwatch(process.pid), limit_s, True
+                    watch = Stopwatch(process.pid)
+                    allowed_s = limit_s
+                    has_started = True
                 if OVERFLOW.encode() in output:  # printing its stack would take seconds
                     break
             return GoExecution(code, process.text)

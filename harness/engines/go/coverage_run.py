@@ -63,15 +63,20 @@ class _Run:
     """The processes that run the inputs of one Fuzz function in a mirror of its module."""
 
     def __init__(self, settings: GoSettings, check: Check, folder: pathlib.Path) -> None:
-        self._settings, self._check, self._folder = settings, check, folder
+        self._settings = settings
+        self._check = check
+        self._folder = folder
         self._package, self._testdata = mirror.create(settings, folder)
         self._profiles = (folder / f"{number}.profile" for number in itertools.count())
-        self._ran, self._failed, self._lost = set[str](), set[str](), 0
+        self._ran = set[str]()
+        self._failed = set[str]()
+        self._lost = 0
 
     def result(self, inputs: Sequence[bytes], deadline_s: float) -> dict[str, int]:
         """Run the seeds of `f.Add` and the inputs, and return the answer for the command."""
         os.chdir(self._package)
-        test, done = f"^{self._settings.function}$", list[str]()
+        test = f"^{self._settings.function}$"
+        done = list[str]()
         while names := self._attempt(
             f"-test.run={test}", *([f"-test.skip={test}/^({'|'.join(done)})$"] if done else [])
         ):
@@ -118,14 +123,19 @@ class _Run:
 
     def _process(self, flags: Sequence[str]) -> _Output:
         """Run the binary, and end it if the hooks do not enforce a limit."""
-        settings, check = self._settings, self._check
+        settings = self._settings
+        check = self._check
         variables = os.environ | launching.variables(settings, check.timeout_s, self._folder)
         command = [*launching.binary(settings), *flags]
-        output, rest, limit_s, code = _Output(), b"", SET_UP_S, None
+        output = _Output()
+        rest = b""
+        limit_s = SET_UP_S
+        code = None
         with contextlib.closing(BinaryProcess(command, variables)) as process:
             watch = Stopwatch(process.pid)
             while code is None and watch.read() < limit_s and watch.resident_mib < check.memory_mib:
-                code, count = process.wait(), len(output.started)
+                code = process.wait()
+                count = len(output.started)
                 lines, _, rest = (rest[-4096:] + process.read()[0]).rpartition(b"\n")
                 output.add(lines.decode(errors="replace"))
                 if len(output.started) > count:

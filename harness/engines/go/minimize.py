@@ -34,7 +34,8 @@ class Candidates:
     """The runner of candidates for one Fuzz function, in the scratch folder `root`."""
 
     def __init__(self, settings: GoSettings, root: pathlib.Path) -> None:
-        self._settings, self._root = settings, root
+        self._settings = settings
+        self._root = root
         self.package, self._testdata = mirror.create(settings, root)
         """The working directory that `name_of` needs, and the folder for its input."""
 
@@ -77,7 +78,8 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
-    folder, channel = pathlib.Path(spec.folder).absolute(), Channel(spec.event_fd)
+    folder = pathlib.Path(spec.folder).absolute()
+    channel = Channel(spec.event_fd)
     described = check_and_subject(spec)[1].described
     root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=folder))
     candidates = Candidates(GoSettings.of(described.settings if described else {}), root)

@@ -261,7 +261,8 @@ class Fuzzer(_GoProgram):
 
     def _occurrence(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
-        failure, size = reports.failure_of(text, 1, self.settings), path.stat().st_size
+        failure = reports.failure_of(text, 1, self.settings)
+        size = path.stat().st_size
         identity = fingerprint(failure, ())
         is_novel = group not in self._fingerprints
         self._fingerprints.setdefault(group, identity)

@@ -52,15 +52,19 @@ def _added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> l
 
 def review(spec: Spec, binary: Binary, on_poll: Callable[[], None]) -> Iterator[dict[str, str]]:
     """Yield new verdicts on the stored inputs, smallest first, within `Spec.load_s`."""
-    known, skipped = CorpusIndex(pathlib.Path(spec.index)).news(), set(spec.deadly)
+    known = CorpusIndex(pathlib.Path(spec.index)).news()
+    skipped = set(spec.deadly)
     stored = (it for it in pathlib.Path(spec.store).glob("?" * 64) if it.name not in skipped)
     files = by_size(path for path in stored if known.get(path.name) not in (IDLE, SPENT))
     if len(files) <= FEW:
         return
-    seen, size = set[bytes](), FEW
+    seen = set[bytes]()
+    size = FEW
     until_s = time.monotonic() + spec.load_s
     while files and time.monotonic() < until_s:
-        batch, files, size = files[:size], files[size:], min(2 * size, _VERDICTS_PER_MESSAGE)
+        batch = files[:size]
+        files = files[size:]
+        size = min(2 * size, _VERDICTS_PER_MESSAGE)
         counts = new_features(binary, batch, pathlib.Path(spec.folder), on_poll, seen)
         if not seen:  # the search reports a binary without coverage
             return
@@ -73,7 +77,8 @@ def review(spec: Spec, binary: Binary, on_poll: Callable[[], None]) -> Iterator[
 
 
 def _measure(spec: Spec, channel: Channel, binary: Binary) -> int:
-    known, skipped = CorpusIndex(pathlib.Path(spec.index)).news(), set(spec.deadly)
+    known = CorpusIndex(pathlib.Path(spec.index)).news()
+    skipped = set(spec.deadly)
     stored = by_size(it for it in pathlib.Path(spec.store).glob("?" * 64) if it.name not in skipped)
     files = sorted(stored, key=lambda path: known.get(path.name) != NEEDED)
     folder = pathlib.Path(spec.folder)

@@ -57,7 +57,8 @@ class _Execution:
     """The observations of one process that runs one input."""
 
     def __init__(self, process: BinaryProcess, pid: int | None) -> None:
-        self.process, self.pid = process, pid
+        self.process = process
+        self.pid = pid
         self.code: int | None = None
         self.samples = collections.deque[tuple[int, ...]](maxlen=_SAMPLES)
         self.signal: Event | None = None
@@ -70,7 +71,8 @@ class _Execution:
         output, events = self.process.read()
         for event in events:
             if event.kind == EventKind.BEGAN:
-                self.pid, self.has_started = event.detail, True
+                self.pid = event.detail
+                self.has_started = True
             elif event.kind == EventKind.ENDED:
                 self.code = os.waitstatus_to_exitcode(event.detail)
                 output += self.process.read()[0]
@@ -94,11 +96,13 @@ class BinaryRunner:
     """Runs inputs one at a time. `on_poll` is called regularly while it waits."""
 
     def __init__(self, binary: Binary, folder: pathlib.Path, on_poll: Callable[[], None]) -> None:
-        self._binary, self._on_poll = binary, on_poll
+        self._binary = binary
+        self._on_poll = on_poll
         self.reports = Reports(binary)
         self.preload = Preload.of(binary)
         """The library, or None if it is unavailable or has failed."""
-        self._can_fork, self._capacity = True, binary.check.max_size_bytes
+        self._can_fork = True
+        self._capacity = binary.check.max_size_bytes
         self._shared = Shared(self._capacity)
         self._server: BinaryProcess | None = None
         folder.mkdir(parents=True, exist_ok=True)
@@ -175,7 +179,8 @@ class BinaryRunner:
         """
         if self.preload is None or not self._can_fork or len(data) > self._capacity:
             return self.run(data, limit_s, leaks=False)
-        server, is_first = self._server or self._start_server(), self._server is None
+        server = self._server or self._start_server()
+        is_first = self._server is None
         self._server = server
         self._shared.reset(data)
         server.request_run()
@@ -207,7 +212,9 @@ class BinaryRunner:
 
     def _watch(self, execution: _Execution, limit_s: float, *, is_fork: bool) -> _Execution:
         """Wait for the end of an execution, and end it if it exceeds a limit."""
-        phase, watch, began_s = None, None, time.monotonic()
+        phase = None
+        watch = None
+        began_s = time.monotonic()
         while True:
             execution.observe(is_fork=is_fork)
             self._on_poll()
@@ -217,7 +224,8 @@ class BinaryRunner:
                 continue
             now = (execution.pid, execution.has_started, execution.is_ending or execution.is_late)
             if watch is None or now != phase:
-                phase, watch = now, Stopwatch(execution.pid or execution.process.pid)
+                phase = now
+                watch = Stopwatch(execution.pid or execution.process.pid)
             used_s = watch.read()
             is_too_big = watch.resident_mib > self._binary.check.memory_mib
             if execution.is_ending or execution.is_late:
@@ -235,7 +243,8 @@ class BinaryRunner:
                 execution.send(signal.SIGKILL if execution.samples else signal.SIGABRT)
 
     def _failure(self, execution: _Execution) -> Failure | None:
-        output, locate = execution.process.text, execution.process.modules.locate
+        output = execution.process.text
+        locate = execution.process.modules.locate
         output = output.partition(f"Running: {self._input}\n")[2] or output
         event = execution.signal
         if execution.is_late:

@@ -24,8 +24,10 @@ class CallEvidence:
     def __init__(
         self, calls: Calls, session: ProgramSession, send: Callable[[Evidence], object]
     ) -> None:
-        self._calls, self._send = calls, send
-        self._called, self._left_out = session.called, session.knowledge.left_out
+        self._calls = calls
+        self._send = send
+        self._called = session.called
+        self._left_out = session.knowledge.left_out
         # The constructor of a single method is only a means to call that method.
         self._targets = calls.targets[:1] if calls.is_single else calls.targets
         self._untested: dict[str, list[Member]] = {}
@@ -37,7 +39,8 @@ class CallEvidence:
         """Report every public module of a package."""
         if not self._calls.settings.is_package:
             return
-        broken, offers = self._calls.api.unimportable, _members_by_module(self._calls)
+        broken = self._calls.api.unimportable
+        offers = _members_by_module(self._calls)
         self._report({name: f"cannot be imported ({broken[name]})" for name in broken})
         self._report(self._calls.api.left_out)
         empty = (name for name, members in offers.items() if not members)
@@ -48,7 +51,8 @@ class CallEvidence:
     def update(self) -> None:
         """Report the modules that are tested by now, and the reasons that have changed."""
         # A timer may call this function again at any point, so no dictionary changes in place.
-        modules, before = self._untested, self._reasons
+        modules = self._untested
+        before = self._reasons
         tested = [name for name, members in modules.items() if self._has_tested(members)]
         self._report(dict.fromkeys(tested, "called"), is_tested=True)
         self._untested = {name: modules[name] for name in modules if name not in tested}
@@ -69,7 +73,8 @@ class CallEvidence:
 
     def is_exhausted(self) -> bool:
         """Count a batch, and return whether nothing is left that the search can call."""
-        before, self._total = self._total, self._called.total()
+        before = self._total
+        self._total = self._called.total()
         if self._total == before:
             self._idle += 1
         else:

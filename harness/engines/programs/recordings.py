@@ -80,10 +80,12 @@ def current_file(
         return ""
     digest, task = found
     task["wishes"] = {"edited": edited}
-    package, project = request.subject.instrument[0], _project_of(task)
+    package = request.subject.instrument[0]
+    project = _project_of(task)
     stem = f"{package}-{release}"
     if edited:  # whether a test passes depends on the code, too
-        stem, digest = f"edited-{stem}", os.urandom(8).hex()
+        stem = f"edited-{stem}"
+        digest = os.urandom(8).hex()
     file = folder.absolute() / f"{stem}-{digest}.jsonl"
     try:
         lines = file.read_bytes().split(b"\n")

@@ -96,7 +96,8 @@ class Rule(enum.Enum):
     OTHER_CAUSE = Effect.UNUSUAL, "it may have the same cause as another violation of the property"
 
     def __init__(self, effect: Effect, sentence: str) -> None:
-        self.effect, self.sentence = effect, sentence
+        self.effect = effect
+        self.sentence = sentence
 
     @property
     def code(self) -> str:

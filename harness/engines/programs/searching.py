@@ -67,7 +67,8 @@ class ProgramsWorker(AtherisWorker):
         confinement.also_on_block(session.blocked)
         self._uncalled: str | None = None
         self._totals: stored.Totals | None = None
-        self._is_report_due, self._next_report_s = False, 0.0
+        self._is_report_due = False
+        self._next_report_s = 0.0
         self._branches()  # the first count is too slow for the handler of SIGTERM
 
     def _narrow_to(self, witnesses: list[bytes]) -> None:

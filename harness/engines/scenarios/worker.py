@@ -19,7 +19,9 @@ class ScenarioWorker:
     """The state of a worker that runs a list of scenarios."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
         if not isinstance(loaded.check, Suite):
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._scale = spec.scale
@@ -60,7 +62,9 @@ class ScenarioWorker:
             idle = str(result).startswith(NO_VERDICT)
         except machine_load.MachineBusyError as error:
             remarks.untested(machine_load.REASON)
-            result, failure, idle = error, "", True
+            result = error
+            failure = ""
+            idle = True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
         self._account((name,), str(result) if idle else "it ran to its end", is_tested=not idle)

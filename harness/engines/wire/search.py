@@ -61,13 +61,13 @@ class WireSearch:
         rng: random.Random,
         words: Sequence[bytes],
     ) -> None:
-        self._execute, self.feedback, self._keep = execute, feedback, keep
+        self._execute = execute
+        self.feedback = feedback
+        self._keep = keep
         self._random = rng.random
-        self._mutator, self._pool, self._throttle = (
-            SequenceMutator(rng, words),
-            SequencePool(rng),
-            Throttle(rng),
-        )
+        self._mutator = SequenceMutator(rng, words)
+        self._pool = SequencePool(rng)
+        self._throttle = Throttle(rng)
         self._replacements = Replacements(rng, self._mutator.operands)
         self._strikes: collections.Counter[int] = collections.Counter()
         self._haste = Haste()
@@ -178,7 +178,8 @@ class WireSearch:
 
     def _add(self, dialog: Dialog, stable: Collection[int]) -> None:
         self._is_hasty = False
-        trial, edges = self._run(dialog), self.feedback.edges
+        trial = self._run(dialog)
+        edges = self.feedback.edges
         if trial.exchange is not None:
             self._replacements.learn(dialog, self.feedback.comparisons())
             self._is_hasty = True

@@ -82,7 +82,8 @@ def location(failure: Failure) -> str:
 
 def detail(failure: Failure) -> str:
     """Return the detail in the fingerprint: what failed, in which dependency, and the statement."""
-    frames, text = failure.frames, failure.about
+    frames = failure.frames
+    text = failure.about
     own = own_frames(frames) if failure.culprit else _without_dependencies(frames)
     if len(own) < len(frames) and failure.kind == "death" and not _cycle(failure):
         text = f"{text} in {_place(frames[-1]).removeprefix(NATIVE)}".lstrip()

@@ -22,7 +22,8 @@ def failure(
     tool: str, type_: str, message: str, frames: Sequence[Frame], about: str = ""
 ) -> Failure:
     """Return a native failure. `about` distinguishes failures of one type in one function."""
-    kind, innermost = _KINDS.get(type_, "death"), tuple(frames[-MAX_FRAMES:])
+    kind = _KINDS.get(type_, "death")
+    innermost = tuple(frames[-MAX_FRAMES:])
     return Failure(kind, type_, message[:MAX_MESSAGE], about, innermost, tool=tool)
 
 

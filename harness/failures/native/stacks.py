@@ -84,7 +84,9 @@ class NativeFrame:
 def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[NativeFrame]]]:
     """Return each numbered stack, innermost frame first, with the line that introduces it."""
     stacks: list[tuple[str, list[NativeFrame]]] = []
-    heading, last_number, last_at = "", -1, 0
+    heading = ""
+    last_number = -1
+    last_at = 0
     for at, line in enumerate(lines):
         found = FRAME.fullmatch(line)
         # libFuzzer's status lines also begin with a number sign.
@@ -98,7 +100,8 @@ def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[NativeFrame]]
             stacks.append((heading, []))
         elif not stacks or number <= last_number or at - last_at > MAX_GAP:
             continue
-        last_number, last_at = number, at
+        last_number = number
+        last_at = at
         if len(stacks[-1][1]) < MAX_CALLS:
             stacks[-1][1].append(_call(found["rest"]))
     return stacks
@@ -121,7 +124,8 @@ def _call(text: str) -> NativeFrame:
 def rust_backtrace(lines: Sequence[str]) -> list[NativeFrame]:
     """Return the first backtrace that Rust's runtime printed, innermost frame first."""
     start = next((at for at, line in enumerate(lines) if line == "stack backtrace:"), len(lines))
-    calls, gap = list[NativeFrame](), 0
+    calls = list[NativeFrame]()
+    gap = 0
     for line in lines[start + 1 :]:
         if found := _RUST_CALL.fullmatch(line):
             calls.append(NativeFrame(function_name(found["symbol"])))

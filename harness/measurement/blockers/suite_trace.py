@@ -88,7 +88,8 @@ def trace(
 
 def _run(job: Job, paths: Sequence[pathlib.Path], first_hang: int, folder: pathlib.Path) -> Entries:
     """Start processes until one gets to the end of the suite, and return their log."""
-    log, started = folder / "suite-log", 0
+    log = folder / "suite-log"
+    started = 0
     log.touch()
     for _ in range(MAX_PROCESSES):
         scratch = pathlib.Path(tempfile.mkdtemp(prefix="trace-", dir=folder))

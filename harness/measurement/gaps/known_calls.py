@@ -58,7 +58,9 @@ def observe(
     """Run the known calls of a package in isolation. Raise FarmError if it cannot be loaded."""
     job = dataclasses.replace(_package_job(package, home), deadline_s=deadline_s)
     with temporary_folder("fuzzfarm-calls-") as scratch:
-        test_log, call_log, file = scratch / "tests", scratch / "calls", scratch / "recording"
+        test_log = scratch / "tests"
+        call_log = scratch / "calls"
+        file = scratch / "recording"
         test_log.touch()
         call_log.touch()
         recording = of_ordinary_tests(recordings.request_of(job), test_log)
@@ -75,7 +77,8 @@ def observe(
         job = dataclasses.replace(job, recording=str(file))
         answer = single_task.run(job, task, (), scratch, LIMIT_S)
         reaches = sorted(_reaches(calls, call_log, test_log), key=_rank)
-    notes, laws = list(recording.problems), []
+    notes = list(recording.problems)
+    laws = []
     if answer is None:
         notes.append("a recorded or stored call killed its process, so the later ones did not run")
     else:

@@ -39,7 +39,8 @@ def measure(job: Job, inputs: Iterable[bytes], home: pathlib.Path, shared: pathl
     cover = job.usual_engine.cover
     assert cover is not None, "the caller has chosen the engine's own tool"
     with tempfile.TemporaryDirectory(dir=shared) as name:
-        scratch, folder = pathlib.Path(name, "scratch"), pathlib.Path(name, "inputs")
+        scratch = pathlib.Path(name, "scratch")
+        folder = pathlib.Path(name, "inputs")
         scratch.mkdir()
         folder.mkdir()
         paths = []

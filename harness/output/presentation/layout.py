@@ -52,7 +52,8 @@ def report(
         session = reproducer_lines(finding, limits) if with_input else []
         rest = [*_expectation(finding), *_source_lines(finding), *finding.remarks]
         return [*session, *(_limited(line, limits) for line in rest)]
-    test, lines = finding.reproducer.test, []
+    test = finding.reproducer.test
+    lines = []
     if finding.verdict and not (test and finding.kind == "exception"):
         lines.append(f"finding: {finding.verdict}")
     if test:
@@ -110,7 +111,8 @@ def _expectation(finding: Finding) -> list[str]:
 
 def _source_lines(finding: Finding) -> Iterator[str]:
     """Yield the lines of the code under test, each after the evidence for it."""
-    usual, changed = finding.location, finding.changed
+    usual = finding.location
+    changed = finding.changed
     if usual is None or usual.is_check:
         locations = [changed]
     elif usual.part in ("", Part.RAISED):

@@ -82,7 +82,8 @@ def failing_of(crash: Crash) -> Failing:
 
 def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
-    failure, demonstration = failing.failure, failing.failure.demonstration
+    failure = failing.failure
+    demonstration = failing.failure.demonstration
     if demonstration and demonstration.session and demonstration.language:
         reproducer = _masked(sessions.of_program(demonstration.session))
     elif demonstration and demonstration.session:
@@ -91,7 +92,9 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
         reproducer = _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
     is_case = bool(failure.case or reproducer.test)
-    earlier, remarks, history = [], [], []
+    earlier = []
+    remarks = []
+    history = []
     if failure.kind == "leak":
         if not failure.tool:
             inputs = counted(len(before) + 1, "test case" if is_case else "input")
@@ -180,7 +183,8 @@ def located(
 ) -> Finding:
     """Add the line that raised, or else the suspect, or else the line that returned."""
     root = root or pathlib.Path.cwd()
-    location, demonstration = _of_stack(failure, own, root), failure.demonstration
+    location = _of_stack(failure, own, root)
+    demonstration = failure.demonstration
     if demonstration is None:
         return dataclasses.replace(finding, location=location)
     found = (demonstration.line, demonstration.suspect, demonstration.changed)

@@ -17,7 +17,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutco
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program
 from fuzzfarm.targets.frontends.pyfunction.source_code import Writer
 
-WIDTH, CONTEXT = 200, 30
+WIDTH = 200
+CONTEXT = 30
 """The characters that are shown of a value, and those before its first difference."""
 SHORT: Final = 80
 """The length below which a whole value is shown, instead of the part that differs."""
@@ -111,7 +112,8 @@ def _warning_test(call: str, category: str, operator: str) -> tuple[str, ...]:
 
 def pytest_file(found: Sequence[DifferenceFound]) -> str:
     """Return a pytest file. It expects the base's behaviour, unless a difference is wanted."""
-    imports, tests = set[str](), []
+    imports = set[str]()
+    tests = []
     for group in found:
         for number, example in enumerate(group.examples, 1):
             if not has_test(example):

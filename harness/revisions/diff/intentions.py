@@ -50,8 +50,10 @@ def passing_on_base(job: Job, base: Side, edited: Sequence[str]) -> set[str]:
     found = sources.of(job.selected.subject, job.subject_version)
     if found is None:
         return set()
-    task, folder = found[1], pathlib.Path(job.comparison)
-    spec, spec_file = read(pathlib.Path(base.spec)), folder / "tests-spec.json"
+    task = found[1]
+    folder = pathlib.Path(job.comparison)
+    spec = read(pathlib.Path(base.spec))
+    spec_file = folder / "tests-spec.json"
     dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox)).write(spec_file)
     # The tests read their data files from the working tree.
     side = base._replace(spec=str(spec_file), start="", last=[*base.last, task["root"]])

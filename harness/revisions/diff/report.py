@@ -18,7 +18,8 @@ from fuzzfarm.harness.revisions.diff.removals import REMOVED
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.escaping import for_terminal
 
-IN_FULL, LISTED = 10, 8
+IN_FULL = 10
+LISTED = 8
 """The numbers of new groups that are shown with examples, and of the names in a list."""
 LONGEST_LINE: Final = 400
 _MARKS: Final = {"intended": "intended: an edited test expects it", "accepted": "accepted"}
@@ -29,8 +30,10 @@ class DiffConsole:
 
     def __init__(self, *, is_complete: bool, options: str) -> None:
         """`options` is appended to the commands that the report suggests."""
-        self._progress, self._record = Console(summarizes=False), RunRecord()
-        self._is_complete, self._options = is_complete, options
+        self._progress = Console(summarizes=False)
+        self._record = RunRecord()
+        self._is_complete = is_complete
+        self._options = options
         self._found: list[DifferenceFound] = []
         self._extent: DiffFinished | None = None
 

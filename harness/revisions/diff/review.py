@@ -49,7 +49,8 @@ from fuzzfarm.targets.support.errors import FarmError
 
 CANDIDATES: Final = 5
 """The number of examples that are repeated for a group."""
-MOST_GROUPS, MOST_SLOW = 120, 6
+MOST_GROUPS = 120
+MOST_SLOW = 6
 """The numbers of groups that are confirmed, and of those among them that take seconds each."""
 CRASHES, DIFFERENCES, NOTHING = FAIL_ON = ("crashes", "differences", "nothing")
 _COUNTS: Final = ("compared", "reworded", "unstable", "invalid", "unconfirmed", "uncompared")
@@ -104,7 +105,8 @@ class DiffReview:
     def _ending(
         self, end: RunFinished, deaths: dict[str, list[str]]
     ) -> Iterator[tuple[str | None, Event]]:
-        found, total = list[tuple[Any, DifferenceFound]](), DiffTotals()
+        found = list[tuple[Any, DifferenceFound]]()
+        total = DiffTotals()
         for compared in self.jobs:
             job = compared.job.name
             findings, tally = comparisons.read(pathlib.Path(compared.job.comparison))
@@ -158,14 +160,16 @@ class DiffReview:
     ) -> Iterator[tuple[Any, DifferenceFound]]:
         """Yield each group that has an example which repeats, after a key for its position."""
         found = groups.groups_of(_with_evidence(findings, compared), tally.agreeing, self.change)
-        slow, chosen = 0, []
+        slow = 0
+        chosen = []
         for group in found[:MOST_GROUPS]:
             if group.direction not in (outcomes.HANG, outcomes.SLOWER):
                 chosen.append((group, (groups.unlike(group.members, CANDIDATES), SHOWN)))
             elif (slow := slow + 1) <= MOST_SLOW:  # the smallest may be too fast to count
                 chosen.append((group, ([*group.members[:2], *group.members[2:][-1:]], 1)))
         tally.counts["unconfirmed"] += len(found) - len(chosen)
-        sides, log = (compared.base, compared.new), pathlib.Path(compared.job.comparison, "log.txt")
+        sides = (compared.base, compared.new)
+        log = pathlib.Path(compared.job.comparison, "log.txt")
         repeated = confirmation.confirmed(
             [wanted for _, wanted in chosen], sides, tally.aliases, log
         )
@@ -180,7 +184,8 @@ class DiffReview:
         self, job: Job, group: DiffGroup, shown: Sequence[tuple[DifferingProgram, Confirmed]]
     ) -> DifferenceFound:
         first, confirmed = shown[0]
-        direction, name = confirmed.difference.direction, program_of(first).steps[-1].name
+        direction = confirmed.difference.direction
+        name = program_of(first).steps[-1].name
         cause = group.cause.digest if group.cause else name
         kind = direction, group.message
         # A group that was accepted as a whole stays so when a test comes to expect a part of it.
@@ -219,7 +224,8 @@ class DiffReview:
         return name, bool(example.has_secret or security_reason(example.failure, target))
 
     def _extent(self, total: DiffTotals) -> DiffFinished:
-        hunks, counts = self.change.hunks, total.counts
+        hunks = self.change.hunks
+        counts = total.counts
         reached = {self.change.focus.points[index] for index in total.reached}
         own = {point for hunk in hunks for point in hunk.own}
         unreached = [where for where, has_run in statements(self.change, reached) if not has_run]

@@ -66,7 +66,8 @@ class Diff:
         firsts = [*(pair.job for pair in pairs), *(jobs[0] for jobs in parsers)]
         choices = choose([job.selected for job in firsts], (), changes)
         elsewhere = {file: old for pair in pairs for file, old in pair.elsewhere().items()}
-        code, imports = ChangedCode(changes, choices, elsewhere), ImportResults()
+        code = ChangedCode(changes, choices, elsewhere)
+        imports = ImportResults()
         without_callables: list[str] = []
         is_needed = bool(self.request.selections) or not pairs
         compared = subjects.ComparedSubjects(
@@ -88,7 +89,8 @@ class Diff:
             for of_parser in parsers:
                 if self._may_differ(of_parser[0], code, choices):
                     compared.compare(of_parser, self.home, scratch / "focus.json")
-            jobs, lost = [], self._lost_packages()
+            jobs = []
+            lost = self._lost_packages()
             touched = [pair for pair in pairs if _is_touched(pair, code, choices)]
             for number, pair in enumerate(touched):
                 (folder := scratch / str(number)).mkdir()
@@ -157,7 +159,8 @@ class Diff:
         """Return the jobs of each selected subject of a parser target, and the other selections."""
         if not self.request.selections:
             return subjects.of_settings(self.home, self.warn), []
-        parsers, others = [], []
+        parsers = []
+        others = []
         for text in self.request.selections:
             found = subjects.named(text, self.home) if names_target(text) else []
             parsers += found

@@ -82,7 +82,8 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
 
 def from_folders(job: Job, name: str, folders: Sequence[str]) -> Job:
     """Return the job for other code, as on first contact. It gets today's features and limits."""
-    selected, described = job.selected, job.selected.subject.described
+    selected = job.selected
+    described = job.selected.subject.described
     assert described is not None, "the user's code is always described"
     module, _, qualname = name.partition(":")
     declared = Contract(lacks=job.contract.lacks, features=job.contract.features)

@@ -53,7 +53,9 @@ class ProjectCheck(NamedTuple):
 
 def _parts(given: Sequence[str]) -> dict[ProjectCheck, Selected]:
     """Return what the gate would run in the working directory, without all that is unusable."""
-    registry, texts, found = discover().collecting([]), list[str](), list[Selected]()
+    registry = discover().collecting([])
+    texts = list[str]()
+    found = list[Selected]()
     for chosen in [*zip(given)] if given else [tuple(given)]:
         with contextlib.suppress(FarmError):
             texts += selected(chosen, (), warn=lambda _: None, mistakes=[])
@@ -64,7 +66,8 @@ def _parts(given: Sequence[str]) -> dict[ProjectCheck, Selected]:
 
 
 def _part_of(item: Selected) -> ProjectCheck:
-    described, name = item.subject.described, name_of(item)
+    described = item.subject.described
+    name = name_of(item)
     if item.command or (described is None and name == item.found.name):
         return ProjectCheck(item.found.name, item.check_name, short_form(item.name), "")
     name = name if described else portable(pathlib.Path(name))

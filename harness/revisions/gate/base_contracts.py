@@ -130,7 +130,8 @@ class _Comparison:
         smallest: dict[str, tuple[str, bytes]] = {}
         for data, digest, cause in sorted(self._regressions, key=lambda each: len(each[0])):
             smallest.setdefault(cause, (digest, data))
-        seeds, folder = dict(smallest.values()), own_folder("fuzzfarm-valid-")
+        seeds = dict(smallest.values())
+        folder = own_folder("fuzzfarm-valid-")
         for number, data in enumerate(seeds.values()):
             (folder / str(number)).write_bytes(data)
         learned = learned.before(Contract(accepted=frozenset(filter(None, seeds))))

@@ -51,7 +51,8 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: FailingC
 
     Raise FarmError with the reason if the base cannot excuse the crash.
     """
-    crash, job = store.load(home, failing.crash), failing.job
+    crash = store.load(home, failing.crash)
+    job = failing.job
     if not failing.is_known:  # keeping the input of an open crash does not claim a fix
         _require_unkept(code.changes, crash, failing)
     is_several = is_unnamed(crash.example.failure)
@@ -82,7 +83,10 @@ def _require_unkept(change: Changes, crash: Crash, failing: FailingCrash) -> Non
 def _ways(
     home: Home, code: ChangedCode, tree: WorkingTree, repeats: FailureRepeats
 ) -> tuple[TargetForm, ...]:
-    crash, job, inputs, change = repeats.crash, repeats.job, tuple(repeats.inputs), code.changes
+    crash = repeats.crash
+    job = repeats.job
+    inputs = tuple(repeats.inputs)
+    change = code.changes
     if reason := next(_obstacles(change, tree, job, crash), ""):
         raise FarmError(reason)
     # The job has the binary of the working tree in its settings.
@@ -176,7 +180,8 @@ def _under_earlier_names(
     job: Job, builder: Builder, inputs: tuple[bytes, ...], code: ChangedCode
 ) -> Iterator[TargetForm]:
     """Yield the ways to run a harness, function or test that may have been renamed."""
-    described, name = job.selected.subject.described, builder.name
+    described = job.selected.subject.described
+    name = builder.name
     if test_of := job.usual_engine.inputs.test_name:
         test = test_of(input_sequences.split(inputs[0])[-1]) or ""
         file, *scopes = test.partition("[")[0].split("::")
@@ -196,7 +201,8 @@ def _under_earlier_names(
             # Git cannot follow a function that its module only imports.
             identities += itertools.islice(moved_calls.earlier_names(described.identity, code), 1)
         for identity in identities:
-            new, earlier = described.identity, identity
+            new = described.identity
+            earlier = identity
             if new not in name:  # Go and cargo-fuzz have its last part in an option
                 new, earlier = (f"={re.split('[/.:]', it)[-1]}" for it in (new, earlier))
             if new in name and new != earlier:

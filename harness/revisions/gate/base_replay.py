@@ -153,7 +153,8 @@ class _Base:
     """The copy of the base, in which each target is built once."""
 
     def __init__(self, request: BaseRequest, scratch: pathlib.Path) -> None:
-        self._tree, self._scratch = request.tree, scratch
+        self._tree = request.tree
+        self._scratch = scratch
         self._project = pathlib.Path.cwd()
         self._built: dict[Builder, Selected | FarmError] = {}
 
@@ -187,7 +188,8 @@ class _Base:
             if builder.command and answered.issuperset(number for number, _ in ways):
                 continue  # a second build of the same code
             with builder.entered(self._project, self._scratch), contextlib.suppress(FarmError):
-                built, first = self._build(builder), questions[ways[0][0]]
+                built = self._build(builder)
+                first = questions[ways[0][0]]
                 if isinstance(built, FarmError) or self._imported_from_change(built):
                     continue
                 job = job_for(builder.home, first.crash, built, first.environment)
@@ -200,7 +202,8 @@ class _Base:
 
     def _verdict(self, question: Question) -> BaseAnswer:
         """Return whether the base has a crash."""
-        reasons, lacking = [], None
+        reasons = []
+        lacking = None
         for builder, inputs in question.ways:
             with builder.entered(self._project, self._scratch):
                 built = self._build(builder)
@@ -262,7 +265,8 @@ class _Base:
 
     def _shows(self, crash: Crash, seen: VersionAttempt) -> bool:
         """Return whether the base failed with the crash, and not only with the same class."""
-        now, own = crash.example.failure, crash.example.own
+        now = crash.example.failure
+        own = crash.example.own
         if seen.failure is None or seen.is_exact:
             return seen.is_exact
         return same_errors.is_alike(now, seen.failure, own)

@@ -52,7 +52,8 @@ class GateConsole:
     """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
 
     def __init__(self, *, is_verbose: bool = False) -> None:
-        self._record, self._is_verbose = RunRecord(), is_verbose
+        self._record = RunRecord()
+        self._is_verbose = is_verbose
 
     def receive(self, envelope: Envelope) -> None:
         """Show one event."""
@@ -78,7 +79,8 @@ class GateConsole:
                 pass
 
     def _end(self, run: RunFinished) -> None:
-        record, run = self._record, _without_possible_bugs(run)
+        record = self._record
+        run = _without_possible_bugs(run)
         for found in filter(None, map(record.found.get, run.flaky_crashes)):
             is_flaky = found.state != "unconfirmed"
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
@@ -131,7 +133,8 @@ def _compared(compared: Compared) -> str:
 
 
 def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
-    new, regressed = len(run.new_crashes), len(run.regressed_crashes)
+    new = len(run.new_crashes)
+    regressed = len(run.regressed_crashes)
     counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
     counts += f", {regressed} of them regressed" if regressed else ""
     counts += f", {len(run.old_crashes)} of them old" if run.old_crashes else ""

@@ -47,7 +47,9 @@ class Gate:
         warn: Callable[[str], None],
     ) -> None:
         """Raise FarmError for a mistake in the selections, or if there is nothing to select."""
-        self._changes, self._warn, self._registry = changes, warn, discover()
+        self._changes = changes
+        self._warn = warn
+        self._registry = discover()
         self._is_default = not selections
         self._named = selections or _built_in_targets(self._registry, changes)
         self._unusable: list[str] = []

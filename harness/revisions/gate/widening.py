@@ -23,7 +23,8 @@ from fuzzfarm.targets.toolkit.caveats import Kind
 
 MOST_REPLAYS: Final = 32
 """The number of inputs of one crash that are replayed on the base in clean processes."""
-MOST_RESTARTS, MOST_HANGS = 8, 2
+MOST_RESTARTS = 8
+MOST_HANGS = 2
 """The lower numbers for failures that cost a server's restart, or a whole limit."""
 MOST_PASSING: Final = 8
 """The number of passing inputs that are enough. Some may turn out to be flaky."""
@@ -104,7 +105,8 @@ def _most_replays(crash: Crash) -> int:
 
 def _some(items: Sequence[_Item], most: int) -> list[_Item]:
     """Return the first items, and as many that are spread evenly over the rest."""
-    first, rest = items[: most // 2], items[most // 2 :]
+    first = items[: most // 2]
+    rest = items[most // 2 :]
     step = math.ceil(len(rest) / (most // 2)) or 1
     return [*first, *rest[::step]]
 

@@ -57,7 +57,8 @@ class EarlierInputs:
             self._not_passed.setdefault(key, set()).add((job.name, name))
             self._trials.add(Suspect(job, "", UNSEEN, data, name))
         due = [] if job.name in options.resting else rechecks.due(stored, job)
-        postponed, owed = rechecks.postponed(due, job, options), []
+        postponed = rechecks.postponed(due, job, options)
+        owed = []
         for crash in due:
             reason = "the run ended before it had a verdict: give the run more time"
             is_expected = crash.is_open and open_crashes.builds_on_store(job, options)
@@ -101,7 +102,8 @@ class EarlierInputs:
 
     def withdrawals(self, found: Collection[str]) -> Iterator[tuple[Job, Noticed]]:
         """Yield the advice to withdraw each acceptance whose crash has not happened."""
-        passed, self._passed = self._passed, {}
+        passed = self._passed
+        self._passed = {}
         for key, job in passed.items():
             for accepted in rulings.read(rulings.place(job.selected.found)).accepted:
                 if (accepted.crash, accepted.package) == key and accepted.crash not in found:
@@ -112,7 +114,9 @@ class EarlierInputs:
         return known if isinstance(known, Crash) else None
 
     def _judge_kept(self, verdict: Verdict) -> Iterator[Evidence]:
-        job, name, outcome = verdict.suspect.job, verdict.suspect.regression, verdict.outcome
+        job = verdict.suspect.job
+        name = verdict.suspect.regression
+        outcome = verdict.outcome
         if verdict.failed:
             yield Evidence(Owed.KEPT_INPUT, (name,), True, "it was replayed and failed")
             return

@@ -40,7 +40,8 @@ class FinalRanks:
         has_answer = self._inquiries.poll()
         waiting = [self._with_rank(verdict) for verdict in verdicts]
         if has_answer:
-            waiting, self._held = [*self._held, *waiting], []
+            waiting = [*self._held, *waiting]
+            self._held = []
         passed = []
         for verdict in waiting:
             is_expected = self._is_expected(verdict)
@@ -52,12 +53,14 @@ class FinalRanks:
 
     def finish(self, verdicts: Iterable[Verdict]) -> list[Verdict]:
         """Wait a little for the answers. The verdicts without one are only possible bugs."""
-        passed, until_s = self.passed(verdicts), time.monotonic() + LAST_WAIT_S
+        passed = self.passed(verdicts)
+        until_s = time.monotonic() + LAST_WAIT_S
         while self._held and time.monotonic() < until_s and not signals.received():
             time.sleep(POLL_S)
             passed += self.passed(())
         self._inquiries.close()
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         return passed + [_ranked(verdict, keeps_rank=False) for verdict in held]
 
     def _is_ranked_here(self, suspect: Suspect) -> bool:
@@ -90,7 +93,8 @@ def _is_new(suspect: Suspect) -> bool:
 
 def _ranked(verdict: Verdict, *, keeps_rank: bool) -> Verdict:
     """Return a verdict whose input has a rank. Only a package's run discards an earlier one."""
-    suspect, job = verdict.suspect, verdict.suspect.job
+    suspect = verdict.suspect
+    job = verdict.suspect.job
     data = suspect.data
     if not keeps_rank and front_ends.is_of_package(job.selected.name):
         data = doubts.without_rank(data)

@@ -236,7 +236,8 @@ class Findings:
         """
         known = self._known.get((job.selected.name, fingerprint))
         if known is not None and not known.settled:
-            known.smallest_bytes, known.weakness = size_bytes + 1, UNASSESSED
+            known.smallest_bytes = size_bytes + 1
+            known.weakness = UNASSESSED
 
     def forget(self, job: Job, fingerprint: str) -> None:
         """Drop a failure that instrumentation caused, so that its next occurrence counts as new."""
@@ -374,7 +375,8 @@ class Findings:
         try:
             return crashes.record(self.home, occurrence, decided, self._notice)
         except OSError as error:
-            self.error, crash = error, decided.ruled(crashes.of(occurrence))
+            self.error = error
+            crash = decided.ruled(crashes.of(occurrence))
             is_new = not os.path.lexists(self.home.crash(crash.id))
             if is_new:
                 data = base64.b64encode(crash.example.shown).decode()
@@ -393,7 +395,8 @@ class Findings:
             return None  # the worker was killed from outside, whatever its input was
         if known.settled and not verdict.failed:
             return None  # a smaller input of a known crash, which did not reproduce
-        job, failure = suspect.job, failure_with_cause(verdict)
+        job = suspect.job
+        failure = failure_with_cause(verdict)
         occurrence = dataclasses.replace(
             replay_cases.occurrence(job, failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
@@ -462,7 +465,8 @@ class Findings:
     def _note(self, crash: str, job: Job, occurrence: Occurrence) -> None:
         self._occurrences[crash] = occurrence
         self._jobs.setdefault(crash, job)
-        best, data = self.smallest.get(crash), occurrence.data
+        best = self.smallest.get(crash)
+        data = occurrence.data
         order = (occurrence.failure.weakness, doubts.size(data))
         is_best = best is None or order <= (best.failure.weakness, doubts.size(best.data))
         if occurrence.failed and is_best:

@@ -50,8 +50,10 @@ class Known:
         self.inputs.add(verdict.suspect.data)
         self.unrecorded = max(self.unrecorded - count, 0)
         if verdict.failed and verdict.failure.weakness < self.weakness:
-            self.smallest_bytes, self.weakness = len(verdict.suspect.data), verdict.failure.weakness
-        self.crash, self.settled = crash.id, verdict.failed > 0
+            self.smallest_bytes = len(verdict.suspect.data)
+            self.weakness = verdict.failure.weakness
+        self.crash = crash.id
+        self.settled = verdict.failed > 0
         self.differs = verdict.failed > 0 and not verdict.same and not verdict.suspect.regression
         self.is_sequence = len(input_sequences.split(crash.data)) > 1
 
@@ -62,7 +64,8 @@ class Known:
     def admits_input(self, size: int, weakness: int, *, is_sample: bool) -> bool:
         """Note a further input of this size, and return whether it is worth a replay."""
         if weakness < self.weakness:
-            self.smallest_bytes, self.weakness = size, weakness
+            self.smallest_bytes = size
+            self.weakness = weakness
         elif is_sample:
             self.smallest_bytes = min(self.smallest_bytes, size)
         elif self.differs and self.others < OTHERS:
@@ -99,7 +102,8 @@ def advice_to_minimize(known: Known, suffix: str) -> str:
 
 def failure_with_cause(verdict: Verdict) -> Failure:
     """Return the failure of a replay, with the cause that the worker has found for it."""
-    failure, analysed = verdict.failure, verdict.suspect.failure.case
+    failure = verdict.failure
+    analysed = verdict.suspect.failure.case
     if analysed is None or failure.case is None:
         return failure
     if failure.case == CaseReport(cause=analysed.cause):  # no replay has described the test case

@@ -55,7 +55,8 @@ def of_known_bugs(
     from fuzzfarm.harness.crashes.cause_groups.causes import causes_of, match
     from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 
-    reasons, names = {}, {crash.id for crash in new}
+    reasons = {}
+    names = {crash.id for crash in new}
     for group in groups_of(home, [*new, *known]):
         earlier = [crash for crash in group.members if crash.id not in names]
         later = [crash for crash in group.members if crash.id in names]

@@ -58,7 +58,8 @@ def rests_on_example(crash: Crash, job: Job) -> bool:
 
 def is_shown_as_stored(crash: Crash, failure: Failure) -> bool:
     """Return whether a failure of the example has the stored message and source lines."""
-    stored, own = crash.example.failure, crash.example.own
+    stored = crash.example.failure
+    own = crash.example.own
     if (failure.type, failure.message) != (stored.type, stored.message):
         return False
     if _position(blamed(failure, own)) != _position(blamed(stored, own)):
@@ -75,7 +76,8 @@ def is_for_worker(crash: Crash, job: Job, options: Options) -> bool:
 
     That takes milliseconds, where a clean process may need a second, and gives it a parent.
     """
-    example, check = crash.example, job.selected.check
+    example = crash.example
+    check = job.selected.check
     is_able = job.engine is job.usual_engine and job.engine.capabilities.replays_open_crashes
     # A number of executions is meant for the search.
     if not is_able or options.executions is not None or check.keeps_data:

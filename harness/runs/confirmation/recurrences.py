@@ -75,7 +75,8 @@ class Recurrences:
         crash = expected.crash
         is_example = data == crash.example.data
         if is_example and expected.delegated is not None:
-            replay, expected.delegated = expected.delegated, None
+            replay = expected.delegated
+            expected.delegated = None
             if expected.is_established or open_crashes.is_shown_as_stored(crash, failure):
                 expected.is_established = True
                 self._verdicts.append(Verdict(replay, crash.example.failure, fingerprint, 1, 1))
@@ -93,7 +94,8 @@ class Recurrences:
 
     def take_verdicts(self) -> list[Verdict]:
         """Return and forget the verdicts from the workers' replays."""
-        verdicts, self._verdicts = self._verdicts, []
+        verdicts = self._verdicts
+        self._verdicts = []
         return verdicts
 
     def judge(self, verdict: Verdict) -> None:

@@ -213,7 +213,8 @@ class Trials:
         return trial.suspect.job.runs_in_parallel and time.monotonic() - trial.began_s > patience_s
 
     def _queue_again(self, trial: _Trial, data: bytes) -> None:
-        trial.data, trial.turn = data, next(self._turns)
+        trial.data = data
+        trial.turn = next(self._turns)
         trial.stage = max(trial.stage, _Stage.FURTHER)
         self._waiting.append(trial)
 
@@ -367,7 +368,8 @@ def _is_same(suspect: Suspect, outcome: ReplayOutcome) -> bool:
 
     The last line of a server that dies late may be about a later input, so it may differ.
     """
-    seen, found = suspect.failure, outcome.failure
+    seen = suspect.failure
+    found = outcome.failure
     if found is not None and found.server and found.tool and not (seen.frames or found.frames):
         return (seen.server, seen.type) == (found.server, found.type)
     return outcome.fingerprint == suspect.fingerprint

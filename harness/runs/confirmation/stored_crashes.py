@@ -40,7 +40,8 @@ class StoredCrashes:
     """The replays of stored crashes in one run."""
 
     def __init__(self, home: Home, trials: Trials) -> None:
-        self._home, self._trials = home, trials
+        self._home = home
+        self._trials = trials
         self._rechecks: dict[tuple[str, str], _Recheck] = {}
         self._unshown: dict[str, tuple[Job, Unshown]] = {}
 
@@ -65,7 +66,8 @@ class StoredCrashes:
 
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Note a verdict, and yield the evidence once all inputs of its crash have one."""
-        job, name = verdict.suspect.job, verdict.suspect.regression
+        job = verdict.suspect.job
+        name = verdict.suspect.regression
         recheck = self._rechecks[job.name, name]
         recheck.verdicts.append(verdict)
         if not verdict.failed or verdict.fingerprint != recheck.crash.fingerprint:
@@ -81,7 +83,8 @@ class StoredCrashes:
 
     def _conclude(self, job: Job, recheck: _Recheck) -> str:
         """Return the result of the replays, or "" if there is none yet."""
-        crash, verdicts = recheck.crash, recheck.verdicts
+        crash = recheck.crash
+        verdicts = recheck.verdicts
         outcomes = {each.suspect.data: each.outcome for each in verdicts if each.outcome}
         passing = [
             data for data in outcomes if not replay_evidence.gap_in(outcomes[data], job, crash)

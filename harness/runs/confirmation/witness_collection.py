@@ -57,7 +57,9 @@ class WitnessCollection:
         self, home: Home, trials: Trials, known: Mapping[Key, Known], established: Container[str]
     ) -> None:
         self._established = established
-        self._home, self._trials, self._known = home, trials, known
+        self._home = home
+        self._trials = trials
+        self._known = known
         self._stored_s = 0.0
         self.offers: dict[Key, Offers] = {}
 
@@ -79,7 +81,8 @@ class WitnessCollection:
             return
         self._stored_s = time.monotonic()
         for key, offers in self.offers.items():
-            known, reports = self._known.get(key), offers.reports[offers.examined : 4 * MOST]
+            known = self._known.get(key)
+            reports = offers.reports[offers.examined : 4 * MOST]
             if not (reports and known and known.crash and known.fails_alone()):
                 continue
             offers.examined += len(reports)
@@ -127,7 +130,8 @@ def _chosen(offers: Offers, reports: Sequence[FurtherInput], crash: Crash) -> li
     stored = {witness.data: witness.route for witness in crash.witnesses if witness.route}
     chosen = []
     for report in sorted(reports, key=lambda report: not report.is_novel):
-        data, routes = bytes.fromhex(report.input_hex), stored | offers.routes
+        data = bytes.fromhex(report.input_hex)
+        routes = stored | offers.routes
         if report.is_expected or data in routes or data == crash.data:
             continue
         most = witnesses.MOST_OF_ROUTE if report.is_novel else OF_RUN

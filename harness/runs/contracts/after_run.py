@@ -72,7 +72,8 @@ class _Review:
 
     def reviewed(self, run: Iterable[Envelope]) -> Iterator[Envelope]:
         """Yield the events of the run, with those of the surveys before the last one."""
-        ready, untested = set(), set()
+        ready = set()
+        untested = set()
         passed: dict[str | None, int] = {}
         for envelope in run:
             event = envelope.event
@@ -113,7 +114,8 @@ class _Review:
         return min(max(SHARE * run_s / len(self._subjects), LEAST_S), MOST_S)
 
     def _survey(self, jobs: Sequence[Job], request: SurveyRequest) -> Iterator[Event]:
-        home, first = self._plan.home, jobs[0]
+        home = self._plan.home
+        first = jobs[0]
         request = surveys.completed(request, jobs, home)
         with progress.phase("trying the features that are not declared"):
             answer = surveys.ask(first, request)
@@ -150,7 +152,8 @@ class _Review:
 
     def _rehearsal(self, jobs: Sequence[Job]) -> RunRequest:
         """Return the request for a run that continues this one for one subject."""
-        home, options = self._plan.home, self._plan.options
+        home = self._plan.home
+        options = self._plan.options
         # Further features change the meaning of a machine's stored test cases.
         of_bytes = (job for job in jobs if job.inputs.mutate is not None)
         corpora = (home.corpus(job.selected.found.name, job.corpus) for job in of_bytes)

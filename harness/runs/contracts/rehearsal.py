@@ -43,9 +43,11 @@ def confirmed(
         for failure in _failures(run):
             needs = failure.judgement.needs if failure.judgement else ()
             if line := features.last_needed(held, needs):
-                verdict, detail = Holding.DIFFERS, _counterexample(failure)
+                verdict = Holding.DIFFERS
+                detail = _counterexample(failure)
                 if key_of(failure) in open_crashes:
-                    verdict, detail = Holding.UNDECIDED, features.BLOCKED
+                    verdict = Holding.UNDECIDED
+                    detail = features.BLOCKED
                 results[line] = {**results[line], "verdict": verdict, "detail": detail}
         if features.held(results.values()) == held:
             break

@@ -16,7 +16,8 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 
 def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
     """Save a subject with the options of its selection, and return the event with the result."""
-    selected, contract = job.selected, job.contract
+    selected = job.selected
+    contract = job.contract
     settings = FunctionSettings.of_subject(selected.subject)
     held = features.held(answer.features)
     lists = {

@@ -75,7 +75,8 @@ def ask(job: Job, request: SurveyRequest) -> SurveyAnswer | None:
 
 def event_for(job: Job, answer: SurveyAnswer, earlier: Sequence[FeatureResult]) -> ContractChecked:
     """Return the event for a survey, given the earlier results of the subject's features."""
-    now, known = Contract.from_record(answer.contract), job.contract
+    now = Contract.from_record(answer.contract)
+    known = job.contract
     verdicts = {result["declaration"]: result["verdict"] for result in earlier}
     changed = []
     for result in answer.features:

@@ -11,7 +11,8 @@ from typing import Final
 
 from fuzzfarm.harness.workers.analysis import time_limit
 
-FEWEST_SAMPLES, MOST_SAMPLES = 8, 60
+FEWEST_SAMPLES = 8
+MOST_SAMPLES = 60
 ENOUGH_CALLS: Final = 200_000
 """The number of calls after which the fewest samples suffice, and one sample is stopped."""
 

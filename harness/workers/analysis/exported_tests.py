@@ -138,7 +138,8 @@ def _run_file(file: str, options: ExportRunOptions) -> ExportResult:
 def _of_error(error: BaseException, ending: Ending) -> ExportResult:
     if blocked := confinement.blocked_attempt(error):
         return ExportResult(Ending.UNKNOWN, blocked)
-    name, message = type(error).__name__, str(error).strip().partition("\n")[0]
+    name = type(error).__name__
+    message = str(error).strip().partition("\n")[0]
     if name in ("Skipped", "SkipTest", "XFailed"):
         return ExportResult(Ending.SKIPPED, message)
     return ExportResult(ending, f"{name}: {message}", "".join(traceback.format_exception(error)))

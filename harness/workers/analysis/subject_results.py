@@ -91,7 +91,8 @@ class SubjectResults:
             except time_limit.TooLongError:
                 result["has_failed"] = result["hangs"] = True
             except ProgramCrash as crash:
-                result["has_failed"], result["hangs"] = True, crash.cause is not Cause.DIED
+                result["has_failed"] = True
+                result["hangs"] = crash.cause is not Cause.DIED
             except Exception:  # the recorded calls show any error of the code
                 result["has_failed"] = True
 

@@ -50,7 +50,8 @@ SPOT_CHECKS: Final = 8
 """The number of inputs that run again on unchanged code, in case something else has changed."""
 NEGLIGIBLE: Final = 0.05
 """The part of `Spec.load_s` in which further such inputs run."""
-SAVE_S, SAVE_SHARE = 2.0, 0.01
+SAVE_S = 2.0
+SAVE_SHARE = 0.01
 """The shortest interval at which the features are saved, and the share of the time for that."""
 FIRST_S: Final = 0.5
 """The seconds that a worker spends on its first inputs before it starts fuzzing."""
@@ -135,7 +136,8 @@ class Backlog:
         """The needed inputs that do not run, unless their measurements are refuted."""
         self._dropped: set[str] = set()
         self._replay_factor = LEARNING_FACTOR
-        self._replayed_s, self._save_at_s = 0.0, FIRST_S
+        self._replayed_s = 0.0
+        self._save_at_s = FIRST_S
         claimed = [name for name in names if verdicts.get(name) == CLAIMED]
         unknown = [name for name in names if name not in verdicts]
         spent = [name for name in names if verdicts.get(name) == SPENT]
@@ -172,7 +174,8 @@ class Backlog:
 
     def opening(self) -> Iterator[SharedInput]:
         """Yield those of the first inputs for which there is time, and keep the rest for later."""
-        items, later = self.first(), []
+        items = self.first()
+        later = []
         began_s = stopwatch.elapsed_s()
         for item in items:
             limit_s = FIRST_S
@@ -194,8 +197,10 @@ class Backlog:
         if (features := self.features) is None:
             return []
         self._replay_factor = 1
-        found, spare_bytes = [], LOAD_BYTES
-        waiting, self._needed = self._needed, collections.deque()
+        found = []
+        spare_bytes = LOAD_BYTES
+        waiting = self._needed
+        self._needed = collections.deque()
         replayed = sum(each.generation == features.generation for each in features.inputs.values())
         for name in waiting:
             if name in features.inputs and spare_bytes > 0 and not features.is_redundant(name):
@@ -332,7 +337,8 @@ class Backlog:
     @unpatched
     def save(self) -> None:
         """Save the features, and send all verdicts, including those on inputs that others beat."""
-        features, began_s = self.features, stopwatch.elapsed_s()
+        features = self.features
+        began_s = stopwatch.elapsed_s()
         if features is not None and self.measures:
             with stopwatch.doing(Activity.CORPUS):
                 features.save()
@@ -347,8 +353,10 @@ class Backlog:
     def send(self) -> None:
         """Send the supervisor the verdicts and damaged files recorded since the last call."""
         if self._verdicts or self._damaged:
-            verdicts, self._verdicts = self._verdicts, {}
-            damaged, self._damaged = self._damaged, []
+            verdicts = self._verdicts
+            self._verdicts = {}
+            damaged = self._damaged
+            self._damaged = []
             self._channel.send(Measured(verdicts, tuple(damaged)))
 
     def _look(self) -> None:

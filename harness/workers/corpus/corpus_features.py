@@ -69,7 +69,8 @@ class StoredCoverage:
     def claim(self, measured: MeasuredInput, features: Mapping[int, float]) -> None:
         """Make an input the owner of each of its features for which it is the best."""
         # With the name in the order, two machines never drop each other's choice.
-        size, name = measured.size, measured.name
+        size = measured.size
+        name = measured.name
         for key, distance in features.items():
             owner = self.owners.get(key)
             if owner is None:
@@ -84,7 +85,8 @@ class StoredCoverage:
 
     def release(self, measured: MeasuredInput) -> None:
         """Take all features away from an input."""
-        features, measured.features = measured.features, {}
+        features = measured.features
+        measured.features = {}
         for key in features:
             del self.owners[key]
         self._values -= sum(map(feature_keys.is_value, features))

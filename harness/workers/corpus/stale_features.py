@@ -25,7 +25,8 @@ def mark_changes(stored: FeatureFile, code: str) -> None:
     names = [name for name in current if current[name] != stored.files[name]]
     if stored.code == code and not names:
         return
-    stored.files, stored.code = current, code
+    stored.files = current
+    stored.code = code
     changed = {*map(feature_keys.module_id, names), feature_keys.FOREIGN}
     modules = (variants.sources[name] for name in names if name in variants.sources)
     surviving = {function.key for module in modules for function in module.functions}

@@ -85,7 +85,8 @@ class _Writer:
         """Return the demonstration of a wrong answer, which the target has explained in Python."""
         if explanation is None:
             return assessment
-        found, script = in_words(assessment, explanation, failed), explanation.script
+        found = in_words(assessment, explanation, failed)
+        script = explanation.script
         if explanation.replay is not None:
             with outcomes.recording() as made:
                 explanation.replay()
@@ -158,7 +159,9 @@ def _with_plainer_arguments(story: Sequence[Request]) -> Iterator[list[Request]]
 
 def _set_up_of(folder: pathlib.Path) -> tuple[str, list[str]]:
     """Return the path of a folder, and the shell commands that make its content."""
-    folders, files, links = [], [], []
+    folders = []
+    files = []
+    links = []
     for path in sorted(folder.rglob("*")):
         if path.is_symlink():
             links.append(shlex.join(["ln", "-s", os.readlink(path), str(path)]))  # noqa: PTH115

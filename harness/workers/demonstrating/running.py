@@ -66,11 +66,13 @@ class Session(NamedTuple):
 def session(steps: Sequence[Step], own: Sequence[str]) -> Session:
     """Run a session. `own` has the modules of the code under test."""
     namespace: dict[str, Any] = {"__name__": "__main__"}
-    done, has_raised = [], False
+    done = []
+    has_raised = False
     with _folder() as folder, source_lines.watching(own) as tracer:
         for step in steps:
             if step.code == sources.NEW_FOLDER:
-                namespace[sources.FOLDER], outcome = folder, ""
+                namespace[sources.FOLDER] = folder
+                outcome = ""
             else:
                 outcome, has_raised = _outcome(step.code, namespace, tracer)
             done.append(Step(step.code, outcome.replace(str(folder), f"{{{sources.FOLDER}}}")))

@@ -107,7 +107,8 @@ def explained(
     script = explanation.script
     if script is None or sum(map(len, (*script.test, *script.definitions))) > sources.MOST_SOURCE:
         return found
-    steps, test = sources.session_of(script), sources.test_of(script)
+    steps = sources.session_of(script)
+    test = sources.test_of(script)
     if script.is_recorded:
         has_raised = script.line is not None and script.line.part is Part.RAISED
         session = running.Session(steps, script.line, has_raised, {})

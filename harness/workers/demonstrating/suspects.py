@@ -44,7 +44,8 @@ class _Spectrum:
     """The jumps that all failing inputs share, and the number of passing inputs that take each."""
 
     def __init__(self, loaded: Loaded, error: BaseException) -> None:
-        self._loaded, self._key = loaded, getattr(error, "oracle", "")
+        self._loaded = loaded
+        self._key = getattr(error, "oracle", "")
         self._tracer = JumpTracer(functools.partial(ownership.is_under_test, own=loaded.own))
         self.needed: list[Step] = []
         self.passing = collections.Counter[Step]()
@@ -130,5 +131,6 @@ def _is_changed(step: Step, points: Sequence[focus.Point]) -> bool:
 
 def _line(step: Step, part: Part) -> SourceLine:
     module, file, _, line = step
-    code, function = linecache.getline(file, line).strip(), function_at(file, line)
+    code = linecache.getline(file, line).strip()
+    function = function_at(file, line)
     return SourceLine(module, function, file, line, code, part)

@@ -110,7 +110,8 @@ def begin() -> None:
     """Reset all branches, because coverage from imports must not count for inputs."""
     _imported.update(_found)
     for branch in (*_found, *_reached):
-        branch.hits, branch.place = branch, -1
+        branch.hits = branch
+        branch.place = -1
     for known in (_found, news, _reached, _groups):
         known.clear()
 
@@ -148,7 +149,8 @@ def take_news() -> int:
 
 def watch_others(known: int) -> None:
     """Make each branch report its next hit, unless `known` has the bit `8 * place` for it."""
-    marks, place = known.to_bytes(len(_reached), "little"), -1
+    marks = known.to_bytes(len(_reached), "little")
+    place = -1
     while (place := marks.find(0, place + 1)) >= 0:
         _reached[place].hits = _reached[place]
 

@@ -61,12 +61,14 @@ def keep(*, always: bool = False) -> None:
     """
     stale_bytecode.reject_on_import()
     _keep_installed_code()
-    has_prefix, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
+    has_prefix = sys.pycache_prefix is not None
+    brought = f"{sys.prefix}/{BRING}/"
     if not has_prefix:
         kept = None if not always and _python_keeps() else folder()
         if kept is None:
             return
-        sys.pycache_prefix, sys.dont_write_bytecode = str(kept / "bytecode"), False
+        sys.pycache_prefix = str(kept / "bytecode")
+        sys.dont_write_bytecode = False
     usual = importlib.util.cache_from_source
     machinery: Any = sys.modules[usual.__module__]
 
@@ -199,7 +201,8 @@ def prune() -> None:
     root = folder()
     if root is None:
         return
-    now_s, stamp = time.time(), root / "pruned"
+    now_s = time.time()
+    stamp = root / "pruned"
     try:
         if stamp.exists() and now_s - stamp.stat().st_mtime < _DAY_S:
             return

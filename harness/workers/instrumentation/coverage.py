@@ -28,7 +28,8 @@ _BUCKET_OF = bytes(
 _ANY_HIT = b"\0".ljust(256, b"\1")
 COUNTING_S = 3e-8
 """The time that clearing and reading take for each reached branch."""
-COUNTING_SHARE, LEAST_COUNTED = 0.06, 1 / 32
+COUNTING_SHARE = 0.06
+LEAST_COUNTED = 1 / 32
 """The share of the time that they may take, and the smallest share of executions with them."""
 _extra = 0
 """The number of branches that `extra_counters` has given out without atheris."""
@@ -197,8 +198,9 @@ def _new_branches(size: int) -> tuple[list[int], Callable[[int], None]]:
     if sys_monitoring.has_atheris():
         numbers = [atheris_internals.reserve_number() for _ in range(size)]
         return numbers, atheris_internals.branch_reporter(numbers)
-    global _extra
-    first, _extra = _extra, _extra + size
+    global _extra  # noqa: PLW0603 - a branch's number must be unique in the whole process
+    first = _extra
+    _extra += size
     places = range(first, first + size)
     numbers = [sys_monitoring.number_of(sys_monitoring.CUSTOM, place, 0) for place in places]
     return numbers, lambda index: sys_monitoring.reach(first + index)

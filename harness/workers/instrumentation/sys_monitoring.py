@@ -129,7 +129,8 @@ def watch(code: types.CodeType) -> None:
     """
     if MONITORING is None:
         return
-    tool, events = reserve_tool(_NAME), MONITORING.events.PY_START | sum(_branch_events())
+    tool = reserve_tool(_NAME)
+    events = MONITORING.events.PY_START | sum(_branch_events())
     waiting = [code]
     for one in waiting:
         if _is_marked(one):

@@ -118,7 +118,8 @@ def content_of(path: pathlib.Path) -> bytes:
 
 
 def _input(record: dict[str, Any], module_sets: list[frozenset[int]]) -> MeasuredInput:
-    keys, distances = map(int, record["features"]), map(float, record["distances"])
+    keys = map(int, record["features"])
+    distances = map(float, record["distances"])
     return MeasuredInput(
         name=str(record["name"]),
         test=int(record["test"]),

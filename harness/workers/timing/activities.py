@@ -34,7 +34,8 @@ class Stopwatch:
     def __init__(self) -> None:
         self._spent_s = collections.defaultdict[str, float](float)
         self._activity = Activity.SEARCH
-        self._read_s, self._read_cpu_s = now_s(), process_time()
+        self._read_s = now_s()
+        self._read_cpu_s = process_time()
 
     def start(self) -> None:
         """Count from now on. Time belongs to the search unless `doing` names another activity."""
@@ -48,7 +49,8 @@ class Stopwatch:
     def doing(self, activity: Activity) -> Iterator[None]:
         """Count the time within this context for an activity."""
         self._update()
-        before, self._activity = self._activity, activity
+        before = self._activity
+        self._activity = activity
         try:
             yield
         finally:
@@ -66,8 +68,10 @@ class Stopwatch:
         return sum(self._spent_s.values())
 
     def _update(self) -> None:
-        before_s, before_cpu_s = self._read_s, self._read_cpu_s
-        self._read_s, self._read_cpu_s = now_s(), process_time()
+        before_s = self._read_s
+        before_cpu_s = self._read_cpu_s
+        self._read_s = now_s()
+        self._read_cpu_s = process_time()
         passed_s = self._read_s - before_s
         if signal.SIGCONT in signal.sigpending():
             signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCONT])

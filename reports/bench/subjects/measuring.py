@@ -107,8 +107,10 @@ class Bench:
 
     def _save(self, project: Project) -> None:
         """Commit the settings that one `fuzz run --save` on the original code has written."""
-        package, settings = project.package, project.folder / "pyproject.toml"
-        saved, log = project.folder.with_name("saved.toml"), project.folder.with_name("save.log")
+        package = project.package
+        settings = project.folder / "pyproject.toml"
+        saved = project.folder.with_name("saved.toml")
+        log = project.folder.with_name("save.log")
         if not saved.exists():
             executions = SAVE_CLUSTER_EXECUTIONS if package.target == "gossip" else SAVE_EXECUTIONS
             options = ("--save", "--seed", "1", "--executions", str(executions))
@@ -129,7 +131,8 @@ class Bench:
         name = key.rpartition("/")[2].replace(":", "-")
         stored = project.folder.with_name(f"{name}.{tool}.json")
         if not stored.exists():
-            log, shown = stored.with_suffix(".log"), None
+            log = stored.with_suffix(".log")
+            shown = None
             if tool is Tool.TESTS:
                 exit_code, seconds = own_tests.run(project.package, fault, self.envs, log)
             elif tool is Tool.ATHERIS:
@@ -151,7 +154,8 @@ class Bench:
         self, project: Project, fault: Fault, home: pathlib.Path, log: pathlib.Path
     ) -> Shown:
         """Judge the output of a gate, and that of a replay of its first crash."""
-        output, replayed = log.read_text("utf-8", "replace"), log.with_suffix(".replay.log")
+        output = log.read_text("utf-8", "replace")
+        replayed = log.with_suffix(".replay.log")
         groups = new_groups(output)
         if not groups:
             return Shown()

@@ -81,7 +81,8 @@ class Project:
 
 def create(package: Package, folder: pathlib.Path, envs: pathlib.Path) -> Project:
     """Return a new project in `folder`. Raise MissingError if the package cannot be installed."""
-    pin, needs = (package.pin,), tuple(package.needs)
+    pin = (package.pin,)
+    needs = tuple(package.needs)
     release = envs / f"files-{package.name}-{PYTHON}-{digest(pin)}"
     environments.keep(release, environments.Recipe(pin, pin, package.name, options=_ONLY_FILES), ())
     environment = envs / f"needs-{PYTHON}-{digest(needs)}"

@@ -26,7 +26,9 @@ FAULTS: Final = 10
 MOST_BYTES: Final = 600
 MUTATIONS: Final = 2000
 """The number of inputs from a grammar, and half the number of those from blind edits."""
-ATHERIS_S, ORIGINAL_S, FAULT_S = 2.0, 6.0, 1.5
+ATHERIS_S = 2.0
+ORIGINAL_S = 6.0
+FAULT_S = 1.5
 """The CPU seconds for finding inputs, for the original's results, and for those of one fault."""
 _SIMPLE: Final = {
     "resp": [b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"],
@@ -125,7 +127,8 @@ def _witness(faulty: Project, root: pathlib.Path, original: Sequence[Observation
 
 def _inputs(project: Project, root: pathlib.Path) -> list[bytes]:
     """Return the seeds, the finds of atheris, a grammar's inputs, and blind edits of them all."""
-    rng, seeds = random.Random(1), seeds_of(project.package)
+    rng = random.Random(1)
+    seeds = seeds_of(project.package)
     first = sorted({*seeds, *plain_harness.fuzz(project, root, seeds, ATHERIS_S).corpus}, key=len)
     made = []
     if name := _target_of_inputs(project.package):

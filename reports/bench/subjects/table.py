@@ -44,14 +44,16 @@ def reports(results: Results) -> Iterator[str]:
     ]
     for name in dict.fromkeys((*(target for target, _ in shown), "all") if shown else ()):
         own = [found for target, found in shown if name in (target, "all")]
-        in_gate, in_replay = sum(one.in_gate for one in own), sum(one.in_replay for one in own)
+        in_gate = sum(one.in_gate for one in own)
+        in_replay = sum(one.in_replay for one in own)
         groups = statistics.mean(one.groups for one in own)
         yield f"| {name} | {in_gate} of {len(own)} | {in_replay} of {len(own)} | {groups:.1f} |"
 
 
 def _row(name: str, packages: Sequence[Sequence[Verdict]]) -> str:
     caught: dict[str, list[bool]] = {column: [] for column in _COLUMNS}
-    alarms, seconds = 0, []
+    alarms = 0
+    seconds = []
     for verdicts in packages:
         has_alarm = any(verdict.key == HARMLESS and verdict.exit_code for verdict in verdicts)
         alarms += has_alarm

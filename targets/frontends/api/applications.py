@@ -129,7 +129,8 @@ class Application(Server):
 
     def _call(self, request: Request) -> Reply:
         if self._gateway is None:
-            application, name = self._application, self.settings.app
+            application = self._application
+            name = self.settings.app
             is_asgi = gateways.is_asgi(application)
             self._gateway = (
                 gateways.Asgi(application, name) if is_asgi else gateways.Wsgi(application)
@@ -154,7 +155,8 @@ class Application(Server):
 
     def close(self) -> None:
         """Run the application's shutdown, and stop its backend."""
-        gateway, self._gateway = self._gateway, None
+        gateway = self._gateway
+        self._gateway = None
         if gateway is not None:
             gateway.close()
         if self._prerequisites is not None:

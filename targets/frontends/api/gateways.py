@@ -114,7 +114,8 @@ class Asgi:
             task.cancel()  # the watchdog may have interrupted the loop
 
     async def _exchange(self, request: Request) -> Reply:
-        conversation, before = _Conversation(request), asyncio.all_tasks()
+        conversation = _Conversation(request)
+        before = asyncio.all_tasks()
         scope = _scope(request) | {"state": dict(self._state)}
         limit = asyncio.timeout(None)
         timer: asyncio.Handle
@@ -173,7 +174,8 @@ class _Conversation:
     async def send(self, message: dict[str, Any]) -> None:
         """Record a part of the response."""
         if message["type"] == "http.response.start":
-            self._start, pairs = message, message.get("headers", ())
+            self._start = message
+            pairs = message.get("headers", ())
             self._headers = [(k.decode("latin-1"), it.decode("latin-1")) for k, it in pairs]
         elif self._body is None:
             await asyncio.sleep(0)  # a stream must get to see that the client has gone

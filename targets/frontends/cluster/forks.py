@@ -127,14 +127,18 @@ def _terminate(*_: object) -> NoReturn:
 
 
 def _outcome(function: Callable[[], object]) -> bytes:
-    result, error, text = None, None, ""
+    result = None
+    error = None
+    text = ""
     try:
         result = function()
     except _Terminated:
         os._exit(128 + signal.SIGTERM)
     except BaseException as raised:  # the parent raises it again
-        error, text = raised, traceback.format_exc()
-    counts, data = remarks.drain(), io.BytesIO()
+        error = raised
+        text = traceback.format_exc()
+    counts = remarks.drain()
+    data = io.BytesIO()
     try:
         _Pickler(data).dump((counts, result, error, text))
         pickle.loads(data.getvalue())

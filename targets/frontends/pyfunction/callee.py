@@ -23,7 +23,9 @@ MAX_ITEMS: Final = 10_000
 """The number of items that are taken from an iterator, which may be endless."""
 FEW_ITEMS: Final = 50
 """The number that replaces `MAX_ITEMS` in a sequence of calls."""
-AWAITED, ITERATED, STREAMED = "awaitable", "iterator", "asynchronous iterator"
+AWAITED = "awaitable"
+ITERATED = "iterator"
+STREAMED = "asynchronous iterator"
 _PLAIN: Final = frozenset((types.NoneType, bool, int, float, str, bytes, tuple, list, dict))
 _EMPTY: Final = inspect.Parameter.empty
 _UNBOUND: Final = (types.FunctionType, types.MethodDescriptorType, types.WrapperDescriptorType)
@@ -102,8 +104,12 @@ class Callee:
     def of_property(self, name: str, getter: object) -> Callee:
         """Return a property of this class as a method without parameters."""
         found = copy.copy(self)
-        found.owner, found.function, found.attribute = self.function, getter, name
-        found.is_property, found.parameters, found.laziness = True, [], ""
+        found.owner = self.function
+        found.function = getter
+        found.attribute = name
+        found.is_property = True
+        found.parameters = []
+        found.laziness = ""
         return found
 
     def _completed(self, result: Any, most: int = MAX_ITEMS) -> Any:
@@ -129,7 +135,8 @@ def applied(function: Callable[..., Any], arguments: tuple[object, ...]) -> Any:
 
 
 def _apply(function: Callable[..., Any], arguments: Arguments, *, of_constructor: bool) -> Any:
-    positional, named = [], {}
+    positional = []
+    named = {}
     for parameter, given in arguments.items():
         if parameter.of_constructor is of_constructor:
             value = given.value() if type(given) is Content else given
@@ -188,7 +195,8 @@ def _parameters(function: Any, skip: int, *, is_needed: bool = True) -> list[Par
         return [Parameter("input")] if is_needed else []
     if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:
         del declared[0]
-    namespace, found = namespace_of(function), []
+    namespace = namespace_of(function)
+    found = []
     for index, it in enumerate(declared):
         is_first = index == 0 and is_needed
         is_positional = it.kind is not it.KEYWORD_ONLY and (is_first or it.default is _EMPTY)

@@ -26,8 +26,12 @@ from fuzzfarm.targets.support.spelling import did_you_mean
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-ALLOWED, OWN, DOCUMENTED, RAISED = "allowed", "own", "documented", "raised"
-NATIVE, DEPENDENCY = "native", "dependency"
+ALLOWED = "allowed"
+OWN = "own"
+DOCUMENTED = "documented"
+RAISED = "raised"
+NATIVE = "native"
+DEPENDENCY = "dependency"
 MAX_MESSAGE: Final = 60
 _FRONT_END: Final = "fuzzfarm.targets.frontends.pyfunction"
 _RAISE: Final = dis.opmap["RAISE_VARARGS"]
@@ -239,7 +243,8 @@ def frames_of(error: BaseException) -> Iterator[FrameType]:
 
 def is_raise(entry: TracebackType) -> bool:
     """Return whether a traceback entry is at a `raise` statement."""
-    code, offset = entry.tb_frame.f_code, entry.tb_lasti
+    code = entry.tb_frame.f_code
+    offset = entry.tb_lasti
     if code.co_flags & inspect.CO_OPTIMIZED or offset > 0:
         return offset >= 0 and code.co_code[offset] == _RAISE
     # Code that mypyc or Cython has compiled has no bytecode, but its source may be installed.
@@ -296,7 +301,8 @@ def _is_exception(thing: object) -> TypeGuard[type[BaseException]]:
 
 def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
     """Return the record of an error that a rule accepts as deliberate."""
-    entry, kind = innermost(error), type(error)
+    entry = innermost(error)
+    kind = type(error)
     module = str(entry.tb_frame.f_globals.get("__name__"))
     file = entry.tb_frame.f_code.co_filename.split("/")
     depth = module.count(".") + 1 + (file[-1] == "__init__.py")

@@ -38,7 +38,8 @@ _UNKNOWN: Final = re.compile(r"unrecognized arguments: (-[\w-]+)|Unknown config 
 def drop_dispensable(arguments: list[str], parser: Any) -> None:
     """Remove the dispensable options that pytest's parser does not know, with their values."""
     unknown = parser.parse_known_and_unknown_args(arguments)[1]
-    kept, expects_value = [], False
+    kept = []
+    expects_value = False
     for word in arguments:
         name, equals, _ = word.partition("=")
         if word in unknown and any(re.fullmatch(known, name) for known in _DISPENSABLE.values()):
@@ -53,7 +54,9 @@ def drop_dispensable(arguments: list[str], parser: Any) -> None:
 def drop_unknown(arguments: list[str], parser: Any) -> list[str]:
     """Remove all options that pytest's parser does not know, and return their names."""
     unknown = parser.parse_known_and_unknown_args(arguments)[1]
-    kept, names, may_be_value = [], [], False
+    kept = []
+    names = []
+    may_be_value = False
     for word in arguments:
         is_option = word.startswith("-")
         if is_option and word in unknown:

@@ -99,7 +99,8 @@ class TestSuite:
         Call this before `configure`.
         """
         if files:
-            self._arguments, self._is_shared = tuple(map(relocated, files)), True
+            self._arguments = tuple(map(relocated, files))
+            self._is_shared = True
 
     def configure(self, ready: Callable[[], None] = lambda: None) -> None:
         """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
@@ -169,7 +170,8 @@ class TestSuite:
         """Collect the tests to run them. Raise FarmError if pytest fails or finds none."""
         self.gather()
         self._interceptor.install()
-        session, given = self._session, shlex.join(self._arguments)
+        session = self._session
+        given = shlex.join(self._arguments)
         if not self._items:
             hint = "name a file with @given tests or a RuleBasedStateMachine"
             if self._watcher.deselected:

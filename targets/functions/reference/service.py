@@ -41,7 +41,8 @@ class Service:
 
     def __init__(self, folder: pathlib.Path, key: str, around: Surroundings) -> None:
         jobs = _Jobs(folder / "jobs")
-        self._key, self._around = key, around
+        self._key = key
+        self._around = around
         self.registry = Registry(folder / "functions.sqlite")
         self.triggers = Triggers(around, self.registry, self._call)
         self.database = Database(folder / "rows.sqlite", self.triggers.committed)
@@ -124,7 +125,8 @@ class Service:
         raise Failure(404, "there are POST deploy and invoke/NAME, GET NAME/logs, and NAME")
 
     def _deploy(self, values: Json) -> Function:
-        name, now_s = model.checked_name(values.pop("name", None)), self._around.clock()
+        name = model.checked_name(values.pop("name", None))
+        now_s = self._around.clock()
         function = model.changed(Function(str(uuid.uuid4()), name, now_s, now_s), values)
         self.registry.require_free(name)  # fail before the expensive compilation
         if not faults.on("invalid-deployed"):
@@ -150,7 +152,8 @@ class Service:
         return function
 
     def _shown(self, function: Function) -> Json:
-        fields, own = function.described(), function.config["environment"]
+        fields = function.described()
+        own = function.config["environment"]
         clean = {key: self.invoker.redactor.clean(value, own) for key, value in own.items()}
         fields["config"]["environment"] = own if faults.on("config-unredacted") else clean
         return fields
@@ -158,7 +161,8 @@ class Service:
 
 def _require_current(claims: Json, now_s: float) -> None:
     """Raise Failure (401) unless the time lies within the token's validity period."""
-    start, end = claims.get("nbf", -math.inf), claims.get("exp", math.inf)
+    start = claims.get("nbf", -math.inf)
+    end = claims.get("exp", math.inf)
     require(
         all(type(it) in (int, float) for it in (start, end)), "token: a time is not a number", 401
     )

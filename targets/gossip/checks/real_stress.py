@@ -68,7 +68,8 @@ def _play(name: str, cluster: Cluster, scale: float) -> str:
 
 def _death(cluster: Cluster, scale: float) -> str:
     """Play `detection`, and also require that an entry disappears with its writer."""
-    victim, entries = spreading.warm_up(cluster, scale), {"x": "1"}
+    victim = spreading.warm_up(cluster, scale)
+    entries = {"x": "1"}
     spreading.write(cluster, {victim: entries})
     wait(cluster, ENTRY_COPIED, views.Copies(cluster, entries).poll)
     detected = spreading.detect(cluster, victim)

@@ -48,7 +48,9 @@ def assess(failed: FailedCase) -> Assessment | None:
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the few steps that the failure needs."""
-    subject, log, error = failed.subject, failed.attempt, failed.error
+    subject = failed.subject
+    log = failed.attempt
+    error = failed.error
     if not isinstance(subject, OwnNodes):
         return None
     function = Spelling.of(subject.code).function

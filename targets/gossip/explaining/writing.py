@@ -43,19 +43,20 @@ def written(
     subject: OwnNodes, story: Sequence[Operation], error: BaseException
 ) -> tuple[str, Script | None]:
     """Return the right outcome in words, and the script of a story that ends with `error`."""
-    spelling, last = Spelling.of(subject.code), _call(story[-1])
+    spelling = Spelling.of(subject.code)
+    last = _call(story[-1])
     imports = [*spelling.imports, f"from {Simulation.__module__} import Simulation"]
     steps = [Step(_call(it), "True" if it.name in _CHECKING else "") for it in story[1:-1]]
     if isinstance(error, Violation) and story[-1].name in _CHECKING:
         expected, evidence, line = _evidence(subject, story, error)
-        ending, check = [Step(last, "False"), evidence], [f"assert {last}, cluster.problem"]
+        ending = [Step(last, "False"), evidence]
+        check = [f"assert {last}, cluster.problem"]
     else:
         raising = story_scripts.surviving(last, error, may_reject=False)
-        expected, line = (
-            story_scripts.instead_of(error),
-            story_scripts.raising_line(error, subject.code.modules),
-        )
-        ending, check = [*raising.session], [*raising.test]
+        expected = story_scripts.instead_of(error)
+        line = story_scripts.raising_line(error, subject.code.modules)
+        ending = [*raising.session]
+        check = [*raising.test]
         imports += raising.imports
     if len(steps) + len(check) > story_scripts.MOST_LINES:
         return expected, None

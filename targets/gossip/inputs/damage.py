@@ -36,7 +36,8 @@ def copies(rng: random.Random, data: bytes) -> Iterator[bytes]:
 def _damaged(rng: random.Random, data: bytes) -> bytes:
     # Kinds and lengths are usually near the beginning.
     position = rng.randint(0, min(len(data), rng.choice((_HEADER_BYTES, len(data)))))
-    head, tail = data[:position], data[position:]
+    head = data[:position]
+    tail = data[position:]
     width = rng.choice((1, 2, 4, 8))
     variants = [
         head,

@@ -80,7 +80,8 @@ def adapt(sampler: Sampler) -> Implementation:
 
 def _sample(world: World, make: Callable[..., OwnNode], features: Features) -> OwnNode:
     """Return one of two nodes that have met, because a lone node has no members and no replies."""
-    host, peer = world.host("a"), world.host("b")
+    host = world.host("a")
+    peer = world.host("b")
     node: OwnNode = host.start(make, (peer.address,))
     node.probe()
     try:

@@ -114,7 +114,9 @@ class OwnNode(asyncio.DatagramProtocol):
         secret: bytes = b"fuzzfarm",
     ) -> None:
         """Create the node. Raise MisfitError if it lacks something that its features need."""
-        self._code, self._features, self._host = code, features, host
+        self._code = code
+        self._features = features
+        self._host = host
         self._time = _HostTime(host)
         self._network = host.world.network
         self._life = LIFE.get()
@@ -147,7 +149,8 @@ class OwnNode(asyncio.DatagramProtocol):
         return ASYNCIO_SHAPE
 
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
-        host, factory = self._host, self._code.function
+        host = self._host
+        factory = self._code.function
         roles = (*_MADE_WITH, "secret", *_NOW)
         has_sockets = not hasattr(factory, "tick") and (
             inspect.iscoroutinefunction(getattr(factory, "run", None))

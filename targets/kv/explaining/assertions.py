@@ -102,7 +102,8 @@ def _batch(
     correct: Sequence[Sequence[str | None]],
     result: object,
 ) -> Demand:
-    words, statements = [], [f"found = {call}"]
+    words = []
+    statements = [f"found = {call}"]
     if not isinstance(result, Mapping):
         statements.append(f"assert len(found) == {len(keys)}")
     for index, (key, texts) in enumerate(zip(keys, correct, strict=True)):

@@ -46,7 +46,9 @@ _LONGEST_PLAIN: Final = 8
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the few calls that the failure needs."""
-    subject, log, error = failed.subject, failed.attempt, failed.error
+    subject = failed.subject
+    log = failed.attempt
+    error = failed.error
     if not isinstance(subject, OwnStore):
         return None
     if isinstance(failed.facts, Race):

@@ -91,7 +91,9 @@ def folded(operations: Sequence[Operation]) -> list[Loop]:
     >>> [(loop.body[0].arguments[0], loop.rounds) for loop in folded(writes)]
     [('k%d', 8), ('k8', 1)]
     """
-    earlier, story, start = list(operations[:-1]), [], 0
+    earlier = list(operations[:-1])
+    story = []
+    start = 0
     while start < len(earlier):
         loops = (_extended(loop, earlier, start) for loop in _beginnings(earlier, start))
         loop = next((it for it in loops if it.rounds >= _FEWEST_ROUNDS), Loop((earlier[start],)))
@@ -108,7 +110,8 @@ def _beginnings(operations: list[Operation], start: int) -> Iterator[Loop]:
 
 
 def _extended(loop: Loop, operations: list[Operation], start: int) -> Loop:
-    rounds, size = 1, len(loop.body)
+    rounds = 1
+    size = len(loop.body)
     while operations[start + rounds * size : start + (rounds + 1) * size] == loop.round(rounds):
         rounds += 1
     return loop._replace(rounds=rounds)

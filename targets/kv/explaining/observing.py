@@ -56,7 +56,8 @@ class Observation:
 
 def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
     """Run the operations on a new store, without the model."""
-    shape, awaited = subject.shape, set[object]()
+    shape = subject.shape
+    awaited = set[object]()
     with (
         clock_use.observing(shape.code) as (use, timeline_type),
         subject.timeline(_noting_awaits(timeline_type, awaited)) as timeline,

@@ -47,7 +47,9 @@ class StoreScript:
     def __init__(
         self, subject: OwnStore, operations: Sequence[Operation], seen: Observation
     ) -> None:
-        self._subject, self._shape, self._seen = subject, subject.shape, seen
+        self._subject = subject
+        self._shape = subject.shape
+        self._seen = seen
         self._spelling = Spelling.of(subject.shape.code)
         names = [name for name, _ in operations]
         self._waited_s = sum(arguments[0] for name, arguments in operations if name == "wait")
@@ -127,7 +129,9 @@ class StoreScript:
         def spelled(value: object) -> str:
             return self.clock.reader("time") if callable(value) else literal(value)
 
-        make, spelling, life = self._shape.make, self._spelling, self._shape.life
+        make = self._shape.make
+        spelling = self._spelling
+        life = self._shape.life
         own = [
             *map(spelled, make.args),
             *life.spelled_arguments("folder" if self._copies_folder else "tmp_path"),
@@ -202,7 +206,8 @@ class StoreScript:
 
     def call(self, operation: Operation, key: str = "") -> str:
         """Return the call for an operation. `key` is an expression to take the place of its key."""
-        name, method = operation.name, self._shape.methods[operation.name]
+        name = operation.name
+        method = self._shape.methods[operation.name]
         bound = self._shape.bind(print, name, *operation.arguments)
         arguments = [*map(literal, bound.args)]
         if key or operation.arguments[:1] == (NUMBERED,):

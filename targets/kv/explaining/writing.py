@@ -24,7 +24,10 @@ class Writer:
     """The writer of one story, which ends with `error`."""
 
     def __init__(self, subject: OwnStore, story: Sequence[Loop], error: BaseException) -> None:
-        self._subject, self._shape, self._story, self._error = subject, subject.shape, story, error
+        self._subject = subject
+        self._shape = subject.shape
+        self._story = story
+        self._error = error
         self._operations = [*unfolded(story)]
         self._seen = observe(subject, self._operations[: None if can_replay(error) else -1])
         self._script = StoreScript(subject, self._operations, self._seen)
@@ -41,7 +44,8 @@ class Writer:
             words = story_scripts.instead_of(self._error)
             if is_unusual(last) and isinstance(self._error, Exception):
                 words = "an answer, or a deliberate rejection"
-            demand, outcome = Demand(words, raising.test), raising.session[-1][1]
+            demand = Demand(words, raising.test)
+            outcome = raising.session[-1][1]
         elif last.name == "count":
             demand = assertions.within_capacity(call, self._subject.features.capacity)
             outcome = str(self._seen.kept)

@@ -84,7 +84,8 @@ def adapt(sampler: Sampler) -> Implementation:
             second_methods = aliases.learn(sampler, samples.calls)
         finally:
             samples.close()
-    shape, store = samples.calls.shape, samples.calls.store
+    shape = samples.calls.shape
+    store = samples.calls.store
     if "set" in shape.reporting and (features.capacity or longest < LONGEST):
         second_methods.pop("set", None)  # an operator cannot return False for a full store
     _name_uncalled_methods(shape, store, second_methods.values(), is_private=is_private)
@@ -168,7 +169,8 @@ def _learn_expiry_and_counters(
     sampler: Sampler, samples: MethodSamples, features: Features
 ) -> None:
     """Name the optional operations that the store lacks. It must keep those that it has had."""
-    call, is_there = "set(key, value, ttl)", samples.calls.shape.sets_expiry
+    call = "set(key, value, ttl)"
+    is_there = samples.calls.shape.sets_expiry
     sampler.require(Trait.SET_TTL, is_observed=is_there, evidence=f"the store has no {call}")
     if not is_there:
         remarks.leave_out(call)
@@ -241,7 +243,8 @@ def _shapes(
     make: functools.partial[object], instance: Instance, methods: Mapping[str, str]
 ) -> Iterator[Shape]:
     """Yield the types of keys and values to try, beginning with those in the type hints."""
-    store, life = instance.value, instance.life
+    store = instance.value
+    life = instance.life
     of_set = binding.match(getattr(store, methods["set"]), [TIME_TO_LIVE], leading=2)
     ttl = of_set.parameter("ttl")
     units = dict.fromkeys(("set", "expire", "ttl"), Unit.SECONDS)
@@ -271,7 +274,8 @@ def _works(sampler: Sampler, calls: Calls) -> bool:
 
 def _learned(sampler: Sampler, calls: Calls) -> Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
-    reporting, counter_type = set(), None
+    reporting = set()
+    counter_type = None
     # An error in any of these calls is a crash, which the machine will find.
     written = sampler.attempt(lambda: calls.raw("set", "sample", "value", None))
     if written is True:

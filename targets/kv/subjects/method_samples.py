@@ -42,7 +42,8 @@ class MethodSamples:
 
     def __init__(self, sampler: Sampler, calls: Calls, declared: Mapping[str, str]) -> None:
         self.calls = calls
-        self._sampler, self._declared = sampler, declared
+        self._sampler = sampler
+        self._declared = declared
 
     def close(self) -> None:
         """Close the store."""
@@ -71,7 +72,8 @@ class MethodSamples:
 
     def _forms(self, operation: str) -> Iterator[Shape]:
         """Yield the shapes with each method that may be the operation, and each way to call it."""
-        store, known = self.calls.store, self.calls.shape
+        store = self.calls.store
+        known = self.calls.shape
         for name in method_names.candidates(store, operation, self._declared):
             if name in known.methods.values() and operation not in self._declared:
                 continue
@@ -151,7 +153,8 @@ class MethodSamples:
 
     def _holds(self, count: int, size: int) -> bool:
         """Return whether keys with values of twice a size are all there, whatever their values."""
-        keys, source = (*_KEYS, _MISSING)[:count], random.Random(0)
+        keys = (*_KEYS, _MISSING)[:count]
+        source = random.Random(0)
         try:
             for key in keys:
                 self.calls.set(key, f"x{source.randbytes(size).hex()}", None)
@@ -177,7 +180,8 @@ class MethodSamples:
 
 
 def _with_method(shape: Shape, operation: str, name: str, method: Callable[..., Any]) -> Shape:
-    bindings, units = dict(shape.bindings), dict(shape.units)
+    bindings = dict(shape.bindings)
+    units = dict(shape.units)
     count = len(method_names.USUAL[operation].parameters)
     found = binding.match(method, [TIME_TO_LIVE], leading=count)
     durations = found.leading[1:] if operation == "expire" else ()

@@ -92,7 +92,8 @@ def _require_layout(statement: Statement, parts: Parts) -> None:
 
 def _demand(statement: Statement, features: Features) -> _Demand | None:
     """Return the rule that settles a statement's class, with the features that it needs."""
-    kind, forms = statement.kind, statement.forms
+    kind = statement.kind
+    forms = statement.forms
     if kind in kinds.WRITING:
         return _Demand(rules.WRITES, is_read=False)
     if kind is Kind.SELECT:

@@ -84,7 +84,8 @@ def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
 
 
 def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts: Parts) -> None:
-    values, owed = reading.values, owed_packets(packets, reading, parts.features)
+    values = reading.values
+    owed = owed_packets(packets, reading, parts.features)
     if any(0 < parts.features.max_payload_bytes < len(packet.payload) for packet in owed):
         rules.MAX_PAYLOAD_BYTES.count()
     if parts.features.empty_packets and not all(packet.payload for packet in owed):
@@ -139,7 +140,8 @@ def owed_packets(packets: list[Packet], reading: Reading, features: Features) ->
     is_apart = packets[index].payload in scalars(reading.values[index : index + 1])
     if is_apart and not features.joins:
         return packets
-    joined, pieces = [], []
+    joined = []
+    pieces = []
     for packet in packets:
         pieces.append(packet.payload)
         if len(packet.payload) < MAX_PAYLOAD:
@@ -233,7 +235,8 @@ def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) ->
 
 
 def _require_bounded(stream: bytes, rest: bytes, parts: Parts) -> None:
-    read, claimed = parts.read_packets, int.from_bytes(rest[:3], "little")
+    read = parts.read_packets
+    claimed = int.from_bytes(rest[:3], "little")
     assert read is not None
     if not parts.features.bounded_memory or claimed <= PEAK_BYTES or len(stream) > MODEST_BYTES:
         return

@@ -94,7 +94,8 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             raise TypeError("the adapter returns events of another kind")
         what = answers.difference(wanted, actual)
         if what:
-            where, column = _where(what, options), _column(wanted, actual, what)
+            where = _where(what, options)
+            column = _column(wanted, actual, what)
             raise Violation(
                 f"roundtrip: {where}: the client returns {_WRONG.get(what, what)}{column}",
                 expected=wanted,

@@ -144,12 +144,14 @@ def _explained(
         text = failed.facts.text
     if is_repeatable(error):
         text = statements.shrunk(text, fails)
-    call, owed = calls.call(text), None
+    call = calls.call(text)
+    owed = None
     if isinstance(failed.facts, Mislabelled):
         owed = failed.facts.owed
         expected, script = _for_label(text, owed, calls, failed.subject)
     elif failed.violation is not None:
-        expected, script = "a label, as before", calls.setting.script([call], [call])
+        expected = "a label, as before"
+        script = calls.setting.script([call], [call])
     else:
         expected = "a label, or a deliberate rejection"
         script = scripts.raising(calls.setting, call, error, may_reject=True)
@@ -164,7 +166,9 @@ def _explained(
 
 def _for_label(text: str, owed: Owed, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
     """Return the right label in words, and the script."""
-    shown, sign, other = [calls.call(text)], "==", calls.read
+    shown = [calls.call(text)]
+    sign = "=="
+    other = calls.read
     assert subject.parts is not None, "a classifier is a part"
     read = repr("SELECT") if calls is _SQLPARSE else repr(subject.parts.read_label)
     if owed is Owed.READ:
@@ -173,15 +177,19 @@ def _for_label(text: str, owed: Owed, calls: _Calls, subject: Implementation) ->
         statement = look_up(text)
         assert statement is not None, "only the catalog can settle that"
         effect = _EFFECTS.get(statement.kind, f"is of the declared kind {statement.kind}")
-        expected, sign = f"another label than {read}, because the statement {effect}", "!="
+        expected = f"another label than {read}, because the statement {effect}"
+        sign = "!="
     elif owed is Owed.FIRST_WORD:
         other = literal(text.split(maxsplit=1)[0].upper())
         expected = f"{other}, the first word"
     elif owed is Owed.NOT_UNKNOWN:
-        expected, sign, other = "two different labels", "!=", calls.call(UNKNOWN)
+        expected = "two different labels"
+        sign = "!="
+        other = calls.call(UNKNOWN)
         shown.insert(0, other)
     else:
-        expected, other = "the same label for both", calls.call(text.upper())
+        expected = "the same label for both"
+        other = calls.call(text.upper())
         shown.insert(0, other)
     assertion = f"{calls.comparable.format('label')} {sign} {calls.comparable.format(other)}"
     return expected, scripts.asserting(

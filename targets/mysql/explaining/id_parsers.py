@@ -54,14 +54,16 @@ def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
             lambda other: is_alike(error_of(statement_ids.require, other, parts), failed.error),
         )
     setting = scripts.Setting(spelling.imports)
-    call, number = spelling.call(sources.of_bytes(payload[shape.start :])), _id_in(payload)
+    call = spelling.call(sources.of_bytes(payload[shape.start :]))
+    number = _id_in(payload)
     if failed.violation is None and (number is None or not is_repeatable(failed.error)):
         expected = "a statement ID, or a deliberate rejection"
         script = scripts.raising(setting, call, failed.error, may_reject=True)
     else:
         usual = shape.code(shape.sample[shape.start :])
         place = sources.place_of(usual, "result", lambda part: part == SAMPLE_ID) or "result"
-        expected, assertion = f"the statement ID {number}", f"{place} == {number}"
+        expected = f"the statement ID {number}"
+        assertion = f"{place} == {number}"
         if number is None:
             expected = "None or a rejection, because the payload has no whole statement ID"
             assertion = (
@@ -82,7 +84,8 @@ def _id_in(payload: bytes) -> int | None:
 
 def _simpler(payload: bytes, usual: int) -> Iterator[bytes]:
     """Yield payloads that are closer to a whole command of the kind that the parser knows best."""
-    command, number = payload[:1], _id_in(payload)
+    command = payload[:1]
+    number = _id_in(payload)
     if number is None:
         whole = bytes([usual]) + SAMPLE_ID.to_bytes(4, "little")
         if command and command[0] not in AFTER_ID:

@@ -63,7 +63,8 @@ def explain(failed: FailedCase, parts: Parts, shape: PacketReader) -> Explanatio
 
 
 def _needs(failure: Failure) -> Iterator[str]:
-    stream, error = failure.stream, failure.error
+    stream = failure.stream
+    error = failure.error
     if isinstance(error, Violation) and error.rule not in (
         rules.PACKETS.name,
         ACCEPTS_VALID_INPUT.name,
@@ -93,8 +94,12 @@ class _Finding:
     def __init__(
         self, failure: Failure, parts: Parts, shape: PacketReader, writer: ReaderScripts
     ) -> None:
-        self._failure, self._parts, self._shape, self._writer = failure, parts, shape, writer
-        self._packets, self._data = failure.stream.packets, b"".join(failure.chunks)
+        self._failure = failure
+        self._parts = parts
+        self._shape = shape
+        self._writer = writer
+        self._packets = failure.stream.packets
+        self._data = b"".join(failure.chunks)
         self._rule = failure.error.rule if isinstance(failure.error, Violation) else None
         self._is_bulky = len(self._data) > MOST_SEARCHED or len(self._packets) > sources.MOST_LINES
         self._may_reject = self._rule != ACCEPTS_VALID_INPUT.name and not reading.must_accept(
@@ -103,7 +108,8 @@ class _Finding:
 
     def written(self) -> tuple[str, Script]:
         """Return the right outcome in words, and the script."""
-        chunks, error = self._failure.chunks, self._failure.error
+        chunks = self._failure.chunks
+        error = self._failure.error
         if self._rule == rules.BOUNDED_MEMORY.name:
             call = self._writer.reading([self._data])
             script = scripts.small_peak(self._writer.setting(), call, reading.PEAK_BYTES)
@@ -120,9 +126,11 @@ class _Finding:
 
     def _built(self, count: int) -> tuple[scripts.Setting, str]:
         """Return the setting that builds a stream too long to quote, and the call that reads it."""
-        setting, chunks = self._writer.setting(), self._failure.chunks
+        setting = self._writer.setting()
+        chunks = self._failure.chunks
         statements = sources.of_stream("data", self._data)
-        arguments, size = "data", len(chunks[0])
+        arguments = "data"
+        size = len(chunks[0])
         if len(chunks) == 2:
             arguments = f"data[:{size}], data[{size}:]"
         elif len(chunks) > 2:
@@ -132,7 +140,8 @@ class _Finding:
         return setting, self._writer.code.values_from(arguments, count)
 
     def _raising(self, count: int) -> Script:
-        chunks, error = self._failure.chunks, self._failure.error
+        chunks = self._failure.chunks
+        error = self._failure.error
         if self._is_bulky:
             return scripts.raising(*self._built(count), error, may_reject=True)
         script = self._writer.raising(chunks, error, may_reject=True)
@@ -166,7 +175,8 @@ class _Finding:
         )
 
     def _returning(self) -> tuple[str, Script]:
-        chunks, found = self._failure.chunks, Reading(())
+        chunks = self._failure.chunks
+        found = Reading(())
         with contextlib.suppress(Exception):  # that is the failure to explain
             found = self._shape.reader(chunks)
         owed = reading.owed_packets(self._packets, found, self._parts.features)
@@ -215,13 +225,15 @@ class _Finding:
 
     def _payloads(self, owed: list[Packet]) -> tuple[str, list[str]]:
         """Return the place of the payload in `value`, and what it must hold for each packet."""
-        value, last = self._sample_values()[-1], self._shape.last
+        value = self._sample_values()[-1]
+        last = self._shape.last
         # A reader may keep the header, or return the command byte on its own.
         for start in (HEADER_BYTES, HEADER_BYTES + 1, 0):
             if place := sources.place_of(value, "value", _equals(bytes(last)[start:])):
                 break
         if not start:
-            place, start = f"{place or 'value'}[{HEADER_BYTES}:]", HEADER_BYTES
+            place = f"{place or 'value'}[{HEADER_BYTES}:]"
+            start = HEADER_BYTES
         payloads = (packet.payload[start - HEADER_BYTES :] for packet in owed)
         return place or "value", [*map(sources.of_bytes, payloads)]
 
@@ -241,7 +253,8 @@ def _arrival(rest: bytes) -> str:
     """Describe a truncated packet by the length that it declares."""
     if len(rest) < HEADER_BYTES:
         return f"only {len(rest)} of the {HEADER_BYTES} bytes of the header have arrived"
-    declared, arrived = int.from_bytes(rest[:3], "little"), len(rest) - HEADER_BYTES
+    declared = int.from_bytes(rest[:3], "little")
+    arrived = len(rest) - HEADER_BYTES
     return f"the header declares {declared:,} bytes, but the stream ends after {arrived:,}"
 
 

@@ -20,7 +20,9 @@ def reduced(
     cost: Callable[[T], int] = lambda _: 1,
 ) -> T:
     """Take the first simpler case that fails, until there is none or the attempts are used up."""
-    current, seen, left = start, [start], MOST_ATTEMPTS
+    current = start
+    seen = [start]
+    left = MOST_ATTEMPTS
     while True:
         for candidate in simpler(current):
             if candidate in seen:

@@ -71,7 +71,8 @@ def _without_entry(text: str) -> Iterator[str]:
 
 def _closer(text: str, plain: str) -> Iterator[str]:
     """Yield the statement with one kind of difference from its plain spelling undone."""
-    tokens, wanted = tokens_of(text), tokens_of(plain)
+    tokens = tokens_of(text)
+    wanted = tokens_of(plain)
     if len(tokens) > len(wanted):  # it ends with a semicolon
         yield _joined(tokens[:-2])
         wanted = [*wanted[:-1], Token((), ";"), wanted[-1]]

@@ -146,7 +146,8 @@ def _simpler(stream: Stream) -> Iterator[Stream]:
     if len(items) > FEW:
         return
     for index, item in enumerate(items):
-        before, after = items[:index], items[index + 1 :]
+        before = items[:index]
+        after = items[index + 1 :]
         if before or after:
             yield with_items([*before, *after])
         for payload in _simpler_payloads(item.payload, b"abcd"[index : index + 1]):

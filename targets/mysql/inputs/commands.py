@@ -85,7 +85,8 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 def tokens(data: bytes) -> list[bytes]:
     """Split an input into its option bytes and its packets."""
-    pieces, start = [data[:OPTIONS_BYTES]], OPTIONS_BYTES
+    pieces = [data[:OPTIONS_BYTES]]
+    start = OPTIONS_BYTES
     while start < len(data):
         end = start + dialog.HEADER_BYTES + int.from_bytes(data[start : start + 3], "little")
         pieces.append(data[start:end])

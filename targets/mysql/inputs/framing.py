@@ -75,7 +75,8 @@ def wire(data: bytes, numbering: Numbering = Numbering.COMMANDS, limit: int = 0)
     if decoded.options.numbered:
         return data[OPTIONS_BYTES:]
     packets: list[Packet] = []
-    last, rest = None, b""
+    last = None
+    rest = b""
     for packet in decoded.packets:
         if packet.claimed >= 0:
             rest = _header(packet.claimed, numbering.after(last)) + packet.payload
@@ -93,7 +94,8 @@ def wire(data: bytes, numbering: Numbering = Numbering.COMMANDS, limit: int = 0)
 
 def split(stream: bytes) -> tuple[list[Packet], bytes]:
     """Return the complete packets of a stream, and the bytes after them."""
-    packets, start = [], 0
+    packets = []
+    start = 0
     while len(stream) - start >= HEADER_BYTES:
         end = start + HEADER_BYTES + int.from_bytes(stream[start : start + 3], "little")
         if end > len(stream):

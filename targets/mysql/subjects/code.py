@@ -28,7 +28,8 @@ SHAPES: Final = (
     "statement_id(payload), which returns a number",
     "classify(str), which returns one value for all reads and another for writes",
 )
-FIRST, SECOND = b"\x03SELECT 'first'", b"\x03DO 2"
+FIRST = b"\x03SELECT 'first'"
+SECOND = b"\x03DO 2"
 SAMPLE_ID: Final = 0x04030201
 READS: Final = ("SELECT a FROM t", "SELECT 1", "SELECT * FROM u WHERE b = 2")
 WRITES: Final = ("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t")
@@ -169,7 +170,8 @@ def _classifiers(sampler: Sampler) -> Fitting:
         )
         if isinstance(labels, Exception):
             continue
-        reads, writes = labels[: len(READS)], labels[len(READS) :]
+        reads = labels[: len(READS)]
+        writes = labels[len(READS) :]
         read = max(reads, key=reads.count)
         if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
             shape = Classifier(sampler.code, form, READS[reads.index(read)])

@@ -110,7 +110,8 @@ def connection_options(options: Options) -> dict[str, Any]:
 
 
 def _pymysql_command(connection: Any, kind: Any, number: int, results: Results) -> None:
-    options, events = results.options, results.events
+    options = results.options
+    events = results.events
     if options.command == "ping":
         connection.ping(reconnect=False)
         events.append(Answer())

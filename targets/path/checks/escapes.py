@@ -48,7 +48,8 @@ def require_contained(data: bytes, resolver: ResolverSubject) -> None:
     for path, file in resolve_all(data, resolver):
         if "\0" in str(file):  # no such file can be opened
             continue
-        spelled, real = os.path.normpath(file), real_path(file)
+        spelled = os.path.normpath(file)
+        real = real_path(file)
         with rules.CONTAINED:
             if _is_below(real, root):
                 continue

@@ -32,7 +32,8 @@ def check(data: bytes, server: FileServer | ResolverSubject) -> None:
             answer = server.ask(request)
         except KilledError as killed:
             # Even a malformed request must not kill the server. The next execution ends the job.
-            answer, proper = killed.answer, True
+            answer = killed.answer
+            proper = True
         note("response", answer.outline)
         _judge(answer, proper=proper)
 

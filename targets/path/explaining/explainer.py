@@ -44,7 +44,8 @@ def file_in(result):
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify a request by its target. An escape convinces if it reaches a file that exists."""
-    target, facts = parse(failed.data).target, failed.facts
+    target = parse(failed.data).target
+    facts = failed.facts
     input_class = InputClass.VALID
     if not _VALID_TARGET.fullmatch(target) or b"%00" in target:
         input_class = InputClass.MALFORMED
@@ -63,7 +64,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     writer = _Writer(
         resolver.site, resolver.resolve, Spelling.of(resolver.resolve.code, failed.calls)
     )
-    function, facts = writer.spelling.function, failed.facts
+    function = writer.spelling.function
+    facts = failed.facts
     if isinstance(facts, Inside | Names | Avoids):
         expected, script = writer.for_wrong_answer(facts, failed.calls)
         needs = tuple(_needs(facts, resolver))
@@ -89,7 +91,9 @@ class _Writer:
     """The writer of calls to one resolver."""
 
     def __init__(self, site: Site, shape: Shape, spelling: Spelling) -> None:
-        self._site, self._shape, self.spelling = site, shape, spelling
+        self._site = site
+        self._shape = shape
+        self.spelling = spelling
 
     def setting(self, path: str, *files: str) -> scripts.Setting:
         """Return the code that creates the entries of the site that a call needs."""
@@ -118,24 +122,28 @@ class _Writer:
         self, facts: Inside | Names | Avoids, made: Sequence[Call]
     ) -> tuple[str, scripts.Script]:
         """Return the right outcome in words, and the script."""
-        root, real = self._site.strict, "(root / file).resolve()"
-        may_reject, files = True, []
+        root = self._site.strict
+        real = "(root / file).resolve()"
+        may_reject = True
+        files = []
         if isinstance(facts, Inside):
-            expected, files = "a path below the root, or a rejection", [facts.escape]
+            expected = "a path below the root, or a rejection"
+            files = [facts.escape]
             assertion = f"not file or {real}.is_relative_to(root)"
         elif isinstance(facts, Names):
-            expected, may_reject = f"the path of {facts.name!r}", False
+            expected = f"the path of {facts.name!r}"
+            may_reject = False
             files = [str(root / name) for name in (facts.name, facts.found) if name]
             assertion = f"file and {real} == (root / {literal(facts.name)}).resolve()"
         elif facts.name is None:
-            expected, assertion = "a rejection", "not file"
+            expected = "a rejection"
+            assertion = "not file"
         else:
-            expected, files = (
-                f"a rejection, or another path than {facts.name!r}",
-                [str(root / facts.name)],
-            )
+            expected = f"a rejection, or another path than {facts.name!r}"
+            files = [str(root / facts.name)]
             assertion = f"not file or {real} != root / {literal(facts.name)}"
-        setting, call = self.setting(facts.path, *files), self.call(facts.path)
+        setting = self.setting(facts.path, *files)
+        call = self.call(facts.path)
         is_record = bool(made) and _is_record(made[-1].value)
         results = {"file": f"file_in({call})" if is_record else call}
         script = scripts.asserting(setting, results, assertion, may_reject=may_reject, shown=[call])
@@ -148,7 +156,8 @@ def _is_record(result: object) -> bool:
 
 def _needs(facts: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterator[str]:
     """Yield the way in which a path has misled the resolver."""
-    decoded, site = urllib.parse.unquote(urllib.parse.unquote(facts.path)), resolver.site
+    decoded = urllib.parse.unquote(urllib.parse.unquote(facts.path))
+    site = resolver.site
     if isinstance(facts, Inside) and facts.escape.startswith(str(site.strict)):
         yield "a sibling whose name begins like the root's"
     elif any(link in decoded for link in LINKS):

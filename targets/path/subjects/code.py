@@ -85,7 +85,8 @@ class Shape:
 
     def result_for(self, path: str) -> object:
         """Call the code. A method's class takes the root, unless the method does."""
-        root, given = self.root_type(self.root), path if self.has_slash else path[1:]
+        root = self.root_type(self.root)
+        given = path if self.has_slash else path[1:]
         if not self.is_root_first:
             if self.code.is_method:
                 return self.code.call(self.code.bound(root), given)

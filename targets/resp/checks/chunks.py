@@ -131,7 +131,8 @@ def _difference(
     same_text = not subject.states_reasons or whole.error == chunked.error
     if (whole.error is None) != (chunked.error is None) or not same_text:
         return "verdict", whole.error, chunked.error
-    left, right = view(whole.frames), view(chunked.frames)
+    left = view(whole.frames)
+    right = view(chunked.frames)
     if left == right:
         return None
     return "sequence of frames", left, right

@@ -138,7 +138,8 @@ def flaw_as_command(message: Message) -> Flaw | None:
 
 def _demand_for_flaw(message: Message, features: Features, style: Style) -> FrameDemand | None:
     """Return the demand for a frame that is malformed or no command, and None for any other."""
-    flaw, last = message.flaw, message.nodes[-1]
+    flaw = message.flaw
+    last = message.nodes[-1]
     if features.reads == COMMANDS:
         as_command = flaw_as_command(message)
         if flaw is None or as_command is Flaw.NO_ARRAY:

@@ -157,7 +157,8 @@ def _require_equal(
             facts=Disagreement(slice(unit.start, unit.end), is_silent and units[-1].complete),
         )
         raise _rule_for(frame).broken(violation)
-    our_verdict, their_verdict = _verdict(ours, theirs), _verdict(theirs, ours)
+    our_verdict = _verdict(ours, theirs)
+    their_verdict = _verdict(theirs, ours)
     if our_verdict != their_verdict:
         # The parsers disagree on the first frame that one of them has not returned.
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]

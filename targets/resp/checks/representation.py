@@ -20,7 +20,8 @@ _BOOLEANS: Final = {b"t": (b"t", b"true", b"1"), b"f": (b"f", b"false", b"0")}
 def leaves(value: object) -> list[object]:
     """Return the strings, numbers and booleans in a value, in order."""
     found: list[object] = []
-    waiting, seen = [value], set()
+    waiting = [value]
+    seen = set()
     for _ in range(MOST_ITEMS):
         if not waiting:
             break

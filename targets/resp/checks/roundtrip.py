@@ -89,7 +89,8 @@ def _require_same_data(data: bytes, frames: list[Frame], subject: Implementation
 def _send_frames(frames: list[Frame], subject: Implementation) -> None:
     """Send the frames that the subject must read as one stream, and one of the others alone."""
     null = b"_\r\n" if subject.resp3 else b"$-1\r\n"
-    required, optional = [], []
+    required = []
+    optional = []
     for encoded in (canonical(frame, null) for frame in frames):
         demand = demands.frames(encoded, subject.features, subject.style)[0].demand
         if demand is demands.Demand.RETURN:
@@ -123,7 +124,8 @@ def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -
 def _commands(data: bytes) -> list[Frame]:
     """Return a SET command whose key and value come from `data`, and a GET of the same key."""
     cut = data[0] % len(data) if data else 0
-    key, value = Bulk(data[1 : 1 + cut]), Bulk(data[1 + cut :])
+    key = Bulk(data[1 : 1 + cut])
+    value = Bulk(data[1 + cut :])
     return [Array((Bulk(b"SET"), key, value)), Array((Bulk(b"GET"), key))]
 
 
@@ -142,13 +144,17 @@ def _require_back(frames: list[Frame], subject: Implementation, symptom: str) ->
             outcome.error,
             key=f"roundtrip: {symptom}: refused",
         )
-    sent, back = view(frames, subject.merges), view(outcome.frames, subject.merges)
+    sent = view(frames, subject.merges)
+    back = view(outcome.frames, subject.merges)
     if sent == back:
         return
-    start, detail, kinds = 0, "their number differs", "another number of frames"
+    start = 0
+    detail = "their number differs"
+    kinds = "another number of frames"
     for index, (sent_item, parsed_item) in enumerate(zip(sent, back, strict=False)):
         if sent_item != parsed_item:
-            start, detail = index, f"from item {index} on"
+            start = index
+            detail = f"from item {index} on"
             kinds = f"{parsed_item[0]} for {sent_item[0]}"
             break
     raise Violation(

@@ -73,7 +73,8 @@ def _check(data: bytes, serve: Serve) -> None:
     attempts.record(Request(data, None))
     _replies(Situation.ANY_INPUT, serve(data))
     cut = data[0] % len(data) if data else 0
-    key, value = data[1 : 1 + cut], data[1 + cut :]
+    key = data[1 : 1 + cut]
+    value = data[1 + cut :]
     _require(
         serve,
         Situation.COMMANDS,

@@ -97,7 +97,8 @@ def messages(data: bytes, forms: Collection[str]) -> Iterator[Message]:
     start = 0
     while start < len(data):
         reader = _Reader(data, start, forms)
-        message, end = reader.message, len(data)
+        message = reader.message
+        end = len(data)
         try:
             end = reader.read()
             message.is_complete = True

@@ -64,7 +64,8 @@ def assess_subscriber(failed: FailedCase) -> Assessment:
 
 def explain_subscriber(failed: FailedCase) -> Explanation:
     """Return the calls of `get_message` that lose a message, or that repeat a reply."""
-    function, data = "redis.client.PubSub.get_message", failed.data[: pubsub.MOST_BYTES]
+    function = "redis.client.PubSub.get_message"
+    data = failed.data[: pubsub.MOST_BYTES]
     if failed.violation is None or isinstance(failed.facts, pubsub.Lost):
         setting = _subscribed(encode(Array((Bulk(b"message"), Bulk(b"news"), Bulk(data)))))
         assertion = f'message["data"] == {literal(data)}'
@@ -105,7 +106,8 @@ def _subscribed(data: bytes) -> Setting:
 
 def explain_cancelling(failed: FailedCase) -> Explanation | None:
     """Return a request that is cancelled while a slow server answers it, and the next request."""
-    cancelled, is_pipelined = failed.attempt, bool(failed.facts)
+    cancelled = failed.attempt
+    is_pipelined = bool(failed.facts)
     if not isinstance(cancelled, Cancelled):
         return None
     options = options_of(failed.data[0])

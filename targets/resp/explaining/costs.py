@@ -57,7 +57,8 @@ def explain(
     is_split = is_split and not (pattern.example and _exceeds(sent.subject, (pattern.example,)))
     small, large = _SIZES_FOR_WORK if is_work else _SIZES_FOR_COPIES
     if isinstance(writer, LibraryScripts) and writer.uses_socket and not is_split:
-        small, large = min(small, MOST_BYTES // 32), min(large, MOST_BYTES)
+        small = min(small, MOST_BYTES // 32)
+        large = min(large, MOST_BYTES)
     steps = max(1, small // pattern.unit_bytes)
     chunks = (
         f'*re.findall(b"(?s).{{1,{CHUNK_BYTES}}}", {pattern.source})'
@@ -129,7 +130,8 @@ def _pattern(subject: Implementation, data: bytes, derivation: Derivation) -> _P
 
 
 def _exceeds(subject: Implementation, chunks: tuple[bytes, ...]) -> bool:
-    use, size = resource_bounds.use_of(subject, chunks), sum(map(len, chunks))
+    use = resource_bounds.use_of(subject, chunks)
+    size = sum(map(len, chunks))
     return use.lines > WORK.at(size) or use.volume_bytes > VOLUME.at(size)
 
 

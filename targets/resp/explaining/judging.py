@@ -118,7 +118,8 @@ def _is_excused(subject: Implementation, frame: Message) -> bool:
 def _is_same(subject: Implementation, frame: Message, value: Frame) -> bool:
     # On a valid frame, the reference has no quirk.
     specified = reference_resp3().read([frame.data]).frames
-    seen, expected = view([value], subject.merges), view(specified, subject.merges)
+    seen = view([value], subject.merges)
+    expected = view(specified, subject.merges)
     return first_difference(seen, expected, scan(frame.data, resp3=True)[0]) is None
 
 

@@ -85,7 +85,8 @@ def library_of(subject: Implementation, *, has_push: bool = False) -> Library | 
     """Return the library of a subject, or None if its parser has no short form."""
     if subject.name == "hiredis":
         converters = {**USUAL, "(": bytes}
-        call, rejection = "read_replies({})", "hiredis.ProtocolError"
+        call = "read_replies({})"
+        rejection = "hiredis.ProtocolError"
         return Library("hiredis.Reader", ("import hiredis",), _HIREDIS, call, rejection, converters)
     if subject.name == "fakeredis":
         needed = ("import io", "import fakeredis")

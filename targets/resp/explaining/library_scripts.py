@@ -32,7 +32,8 @@ class LibraryScripts:
 
     def __init__(self, subject: Implementation, library: Library) -> None:
         """Take the mode of the subject that has failed."""
-        self._subject, self._library = subject, library
+        self._subject = subject
+        self._library = library
         self.function = library.function
         self.uses_socket = library.uses_socket
 
@@ -101,7 +102,8 @@ class LibraryScripts:
         self, chunks: Sequence[bytes], arguments: str, frames: list[Message]
     ) -> Finding:
         """Return the finding for valid frames. One more value is requested, which must not come."""
-        count, given = len(frames), self._count(chunks)
+        count = len(frames)
+        given = self._count(chunks)
         call = self.reading(arguments, count + (given > count))
         try:
             converters = self._library.converters

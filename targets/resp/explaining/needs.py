@@ -111,7 +111,8 @@ def _of_node(reducer: Reducer, stream: Stream, node: Node) -> Iterator[str]:
 
 def _content(node: Node) -> str:
     """Name the data of a scalar that is read correctly with ordinary data."""
-    name, data = type_name(node), node.data
+    name = type_name(node)
+    data = node.data
     if not data:
         return f"{name} that is empty"
     if node.form == "#":

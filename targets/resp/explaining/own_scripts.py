@@ -53,7 +53,8 @@ class OwnScripts:
     def __init__(self, subject: Implementation) -> None:
         """Take a subject that has a reader."""
         assert subject.reader is not None, "only the user's parser has one"
-        self._subject, self._writer = subject, ReaderScripts(subject.reader, SAMPLE)
+        self._subject = subject
+        self._writer = ReaderScripts(subject.reader, SAMPLE)
         self._writer.definitions.append(_DATA_IN)
         self._writer.code.imports += _IMPORTS
         self.function = self._writer.function
@@ -83,7 +84,8 @@ class OwnScripts:
 
     def for_stream(self, chunks: Sequence[bytes], error: BaseException) -> Finding:
         """Return the finding for chunks that cause an error."""
-        subject, writer = self._subject, self._writer
+        subject = self._subject
+        writer = self._writer
         frames = demands.frames(b"".join(chunks), subject.features, subject.style)
         count = next((at for at, one in enumerate(frames) if one.demand not in VALID), len(frames))
         rule = error.broken if isinstance(error, Violation) else None
@@ -201,7 +203,8 @@ class OwnScripts:
 
     def _is_in_order(self, stream: Stream, wrong: Node) -> str:
         """Return the condition on the order of the data, if the wrong scalar is only misplaced."""
-        found, style = leaves(self._values([stream.data])), self._subject.style
+        found = leaves(self._values([stream.data]))
+        style = self._subject.style
         simple = [node for node in stream.nodes if node.form not in AGGREGATES | NULLS]
         held = [[leaf for leaf in found if holds(leaf, node, style)][:1] for node in simple]
         wanted = [leaf for leaves_of_node in held for leaf in leaves_of_node]
@@ -249,7 +252,9 @@ class OwnScripts:
         values = self._values([b"".join(one.data for one in messages)])
         if index >= len(values):
             return
-        node, value, source = messages[index].nodes[0], values[index], f"values[{index}]"
+        node = messages[index].nodes[0]
+        value = values[index]
+        source = f"values[{index}]"
         while layout := self._subject.style.layouts.get((node.form, node.depth > 0)):
             path, has_pairs = layout
             for step in path:
@@ -294,7 +299,9 @@ class OwnScripts:
         words = (word.partition(signatures.AS) for word in self._subject.features.returns)
         declared = next(classes for kind, _, classes in words if kind == name)
         outer, _, inner = declared.partition(" with ")[0].partition(" of ")
-        node, value, source = frame.nodes[0], self._values(chunks)[0], "values[0]"
+        node = frame.nodes[0]
+        value = self._values(chunks)[0]
+        source = "values[0]"
         layout = self._subject.style.layouts.get(("*", False))
         if frame.data.startswith(ONE_ELEMENT) and layout:
             node = node.children[0]

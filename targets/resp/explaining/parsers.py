@@ -29,7 +29,8 @@ _WITH_FIXED_INPUT: Final = (rules.RETURNS, rules.ERROR_TEXTS)
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify the frames up to the one that has failed."""
-    subject, facts = failed.subject, failed.facts
+    subject = failed.subject
+    facts = failed.facts
     rule = judging.family(failed.violation, subject) if failed.violation else None
     if rule is not None and rule.severity is Severity.RESOURCES:
         return Assessment(InputClass.EXTREME, rule)
@@ -65,7 +66,8 @@ def _class_of_input(failed: FailedCase) -> InputClass:
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Reduce the stream that has failed, and write it as calls."""
-    sent, facts = failed.attempt, failed.facts
+    sent = failed.attempt
+    facts = failed.facts
     if not isinstance(sent, Sent) or (writer := _writer(sent)) is None:
         return None
     if isinstance(facts, Excess):
@@ -78,7 +80,8 @@ def explain(failed: FailedCase) -> Explanation | None:
         )
     reducer = _reducer(sent, failed.error)
     if reducer is None:
-        chunks, error = sent.chunks, failed.error
+        chunks = sent.chunks
+        error = failed.error
         stream = Stream(validity.frames_for(sent.subject, b"".join(chunks)))
         found = needs.evident_needs(sent.subject, stream)
         if failed.violation and failed.violation.broken is rules.RETURNS:
@@ -90,7 +93,8 @@ def explain(failed: FailedCase) -> Explanation | None:
         shorter = [[buffer] for buffer in writer.buffers(reducer.chunks)] or [reducer.chunks[:-1]]
         if len(reducer.chunks) > 1:
             any(map(reducer.take, shorter))
-        chunks, error = reducer.chunks, reducer.failure.error
+        chunks = reducer.chunks
+        error = reducer.failure.error
         writer = _writer(Sent(sent.subject, chunks)) or writer
     expected, script = writer.for_stream(chunks, error)
     return Explanation(
@@ -117,7 +121,8 @@ def _reducer(sent: Sent, error: BaseException) -> Reducer | None:
     original = Failure.of(error, sent.subject)
     if original.kind in _WITH_FIXED_INPUT:
         return None
-    stream, facts = b"".join(sent.chunks), getattr(error, "facts", None)
+    stream = b"".join(sent.chunks)
+    facts = getattr(error, "facts", None)
     # If splitting makes a difference, either of the two outcomes may be the wrong one.
     candidates = [sent.chunks, [stream]]
     if isinstance(facts, Disagreement):  # an earlier frame may have a flaw that both overlook

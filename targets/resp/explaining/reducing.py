@@ -30,7 +30,8 @@ class Reducer:
 
     def __init__(self, subject: Implementation, chunks: Sequence[bytes], failure: Failure) -> None:
         """Take the chunks that have caused a failure."""
-        self.subject, self.failure = subject, failure
+        self.subject = subject
+        self.failure = failure
         self.chunks = [chunk for chunk in chunks if chunk]
         self.input_class = classes.class_of(subject, self.data)
         self._keeps_symptom = True
@@ -73,7 +74,9 @@ class Reducer:
         is_lenient = judging.is_about_malformed_input(self.failure.kind)
         if is_lenient and self._flaws(data) != self._flaws(self.data):
             return False
-        self.chunks, self.failure, self.input_class = [*chunks], failure, input_class
+        self.chunks = [*chunks]
+        self.failure = failure
+        self.input_class = input_class
         return True
 
     def still_fails(self, data: bytes) -> bool:

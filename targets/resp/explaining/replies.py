@@ -55,7 +55,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     facts = failed.facts or failed.attempt
     if not isinstance(facts, Asked | Loss | Difference):
         return None
-    writer, exchange = _Writer(failed.subject, facts.case), facts.case.exchange
+    writer = _Writer(failed.subject, facts.case)
+    exchange = facts.case.exchange
     needs = ["an error reply" if facts.case.error else f"a reply to {facts.case.name}"]
     if isinstance(facts, Difference):
         expected, script = writer.for_difference(facts)
@@ -105,7 +106,8 @@ class _Writer:
     """The writer of the calls for one command and its reply."""
 
     def __init__(self, clients: Clients, case: Case) -> None:
-        self._clients, self._case = clients, case
+        self._clients = clients
+        self._case = case
         self._imports = [*_IMPORTS]
         self.is_faithful = True
         """Whether the calls so far are those that the check has made."""
@@ -149,7 +151,8 @@ class _Writer:
 
     def for_loss(self, loss: Loss) -> tuple[str, Script]:
         """Return the outcome and the script for a value that is not the whole reply."""
-        exchange, value = self._case.exchange, loss.read.value
+        exchange = self._case.exchange
+        value = loss.read.value
         if loss.lost:
             text = repr(loss.lost[0]).strip("'\"")
             expected = f"a value that also has {loss.lost[0]!r}"
@@ -162,7 +165,8 @@ class _Writer:
             expected = f"a value of the type {' or '.join(names)}"
             assertion = f"type(value).__name__ in {literal(names)}"
         else:
-            expected, assertion = f"{exchange.size} entries", f"len(value) == {exchange.size}"
+            expected = f"{exchange.size} entries"
+            assertion = f"len(value) == {exchange.size}"
         results = {"value": self._call(Asked(self._case, loss.read.way))}
         return expected, scripts.asserting(self._setting(), results, assertion)
 
@@ -173,7 +177,8 @@ class _Writer:
         self.is_faithful &= self._case.exchange.read is None
         actual = self._call(Asked(self._case, right.way, right.pushes))
         if left.way.decode != right.way.decode or right.way.asynchronous:
-            results, other = {"value": actual}, literal(left.value)
+            results = {"value": actual}
+            other = literal(left.value)
         else:
             other = "expected"
             results = {other: self._call(Asked(self._case, left.way)), "value": actual}

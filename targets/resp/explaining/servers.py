@@ -43,7 +43,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     module = tcp_module().__name__
     names = ("TcpFakeServer", "TCPFakeRequestHandler")
     imports = ("import re", "import socket", *(f"from {module} import {name}" for name in names))
-    setting, call = Setting(imports, (), [_REPLIES_TO]), f"replies_to({literal(request.data)})"
+    setting = Setting(imports, (), [_REPLIES_TO])
+    call = f"replies_to({literal(request.data)})"
     expected = "well-formed replies"
     if failed.violation is None:
         script = scripts.raising(setting, call, failed.error, may_reject=False)

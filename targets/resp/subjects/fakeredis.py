@@ -70,14 +70,16 @@ class _Blocking(io.RawIOBase):
         end = self.data.find(b"\n", self.at) + 1
         if not end:
             raise _Dry
-        line, self.at = bytes(self.data[self.at : end]), end
+        line = bytes(self.data[self.at : end])
+        self.at = end
         return line
 
     def read(self, size: int = -1, /) -> bytes:
         """Return exactly `size` bytes, or raise `_Dry`. A negative size would block forever."""
         if size < 0 or self.at + size > len(self.data):
             raise _Dry
-        data, self.at = bytes(self.data[self.at : self.at + size]), self.at + size
+        data = bytes(self.data[self.at : self.at + size])
+        self.at = self.at + size
         return data
 
 

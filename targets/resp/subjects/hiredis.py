@@ -142,7 +142,8 @@ class _HiredisDecoder:
         try:
             self._reader = module.Reader(notEnoughData=_NOTHING)
         except TypeError:  # hiredis 2.0 and earlier always return False for an incomplete reply
-            self._reader, self._nothing = module.Reader(), False
+            self._reader = module.Reader()
+            self._nothing = False
         push = getattr(module, "PushNotification", None)
         self._list_class = (
             (lambda value: "push" if isinstance(value, push) else "array") if push else None

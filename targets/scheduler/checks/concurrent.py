@@ -35,7 +35,8 @@ from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Sha
 from fuzzfarm.targets.support.errors import FarmError
 
 BEGIN_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
-DUE_JOB, OTHER_JOB = "a", "b"
+DUE_JOB = "a"
+OTHER_JOB = "b"
 DUE_S: Final = 30
 RUNS: Final = "runs"
 """The operation that counts the calls of the due job's callback so far."""
@@ -48,7 +49,8 @@ _CLOSE: Final = Operation("close")
 def strategy() -> st.SearchStrategy[Plan]:
     """Return the strategy for plans. It is the same for all schedulers."""
     add, add_other = (Operation("add", (name,)) for name in (DUE_JOB, OTHER_JOB))
-    pause, wait = Operation("pause", (DUE_JOB,)), Operation(WAIT, (DUE_S,))
+    pause = Operation("pause", (DUE_JOB,))
+    wait = Operation(WAIT, (DUE_S,))
     states: list[Operations] = [(add, wait), (), (add,), (add, pause, wait)]
     states += [(add_other, *state) for state in states]
     calls = [
@@ -141,7 +143,8 @@ class _Scheduler:
     """An open scheduler, which two callers share."""
 
     def __init__(self, shape: Shape, timeline: Timeline) -> None:
-        self._timeline, self._has_callbacks = timeline, shape.has_callbacks
+        self._timeline = timeline
+        self._has_callbacks = shape.has_callbacks
         self._scheduler = OwnScheduler(shape, timeline)
         self._runs = 0
 

@@ -44,7 +44,9 @@ class CallWriter:
     """The writer of the calls of one story."""
 
     def __init__(self, parts: OwnParts, clock: VariableClock) -> None:
-        self._parts, self._clock, self.spelling = parts, clock, Spelling.of(parts.code)
+        self._parts = parts
+        self._clock = clock
+        self.spelling = Spelling.of(parts.code)
 
     def creation(self, values: Mapping[str, Any]) -> str:
         """Return the call of the class."""
@@ -57,7 +59,8 @@ class CallWriter:
 
     def next_time(self, values: Mapping[str, Any]) -> str:
         """Return the call of a function for the next time."""
-        code, name = self._parts.code, self.spelling.qualname
+        code = self._parts.code
+        name = self.spelling.qualname
         arguments = self._arguments("next_time", code.function, values, skip=int(code.is_method))
         if code.is_method:
             name = f"{self.creation(values)}.{name.rpartition('.')[2]}"
@@ -85,7 +88,8 @@ class CallWriter:
         unit = None if method is None else method.unit
         given = converted(values, roles, self._parts.form, unit)
         order = [*signatures.signature(function).parameters][skip:]
-        words, is_positional = [], True
+        words = []
+        is_positional = True
         for index, (role, parameter) in enumerate(roles.assigned):
             is_positional &= order[index] == parameter.name and role in ("name", "expression")
             is_positional &= parameter.kind is not parameter.KEYWORD_ONLY

@@ -65,7 +65,8 @@ class VariableClock:
     has_virtual_loop = False
 
     def __init__(self, parts: OwnParts, use: ClockUse, begin_s: float) -> None:
-        self._use, self._now_s = use, begin_s
+        self._use = use
+        self._now_s = begin_s
         monotonic = "now.timestamp() - 1e9"  # code that mixes the two clocks must notice that
         self.fake = FakeClock(
             use=use, wall="now.timestamp()", monotonic=monotonic, date=text_of(begin_s)
@@ -84,7 +85,8 @@ class VariableClock:
         """Return the statements that move the clocks which the code reads."""
         if now_s <= self._now_s:
             return []
-        seconds, self._now_s = now_s - self._now_s, now_s
+        seconds = now_s - self._now_s
+        self._now_s = now_s
         return self._passing(seconds)
 
     def settling(self) -> list[str]:

@@ -33,7 +33,8 @@ _CALLS: Final = {
 
 def assess(failed: FailedCase) -> Assessment | None:
     """Return the assessment for the user's code."""
-    parts, violation = failed.subject, failed.violation
+    parts = failed.subject
+    violation = failed.violation
     if not isinstance(parts, OwnParts):
         return None
     if violation is None:
@@ -51,7 +52,9 @@ def _culprit(failed: FailedCase) -> str:
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the few calls that the failure needs."""
-    parts, log, error = failed.subject, failed.attempt, failed.error
+    parts = failed.subject
+    log = failed.attempt
+    error = failed.error
     if not isinstance(parts, OwnParts):
         return None
     if isinstance(failed.facts, Race):

@@ -28,7 +28,8 @@ class NextTimeWriter:
     """The writer of questions to a function."""
 
     def __init__(self, parts: OwnParts, calls: CallWriter, sampled: Sequence[Outcome]) -> None:
-        self._parts, self._calls = parts, calls
+        self._parts = parts
+        self._calls = calls
         self._example = sampled[0].calls[-1].value
 
     @staticmethod
@@ -53,12 +54,14 @@ class NextTimeWriter:
     def wrong_answer(self, story: Sequence[Operation], outcome: Outcome, _facts: object) -> Ending:
         """Return the last question, with the times that the oracle accepts."""
         after_s, _, zone = story[-1].arguments
-        call, made = self.call(story[-1]), outcome.calls[-1]
+        call = self.call(story[-1])
+        made = outcome.calls[-1]
         if story[-1].name == "next_invalid":
             return _no_answer(call, made)
         example = self._example
         times = [*self._right_times(*story[-1].arguments)]
-        result, answers = call, [self._answer(it, after_s, example) for it in times]
+        result = call
+        answers = [self._answer(it, after_s, example) for it in times]
         if isinstance(example, datetime.datetime) and example.tzinfo and zone != "UTC":
             # Around a clock change, `==` on two times says nothing about their instants.
             result = f"({call}).timestamp()" if call.startswith("await") else f"{call}.timestamp()"

@@ -112,7 +112,8 @@ def _wait_until(scheduler: OwnScheduler, timeline: Timeline, at_s: float) -> Non
 
 def _make(scheduler: OwnScheduler, operation: Operation, outcome: Outcome) -> None:
     values = values_of(operation)
-    name, now = values.get("name", ""), values["now"]
+    name = values.get("name", "")
+    now = values["now"]
     match operation.name:
         case "add" | "add_invalid":
             scheduler.add(name, values["expression"], now, values["zone"])
@@ -141,7 +142,8 @@ def _make(scheduler: OwnScheduler, operation: Operation, outcome: Outcome) -> No
 
 @contextlib.contextmanager
 def _watching(parts: OwnParts) -> Iterator[Outcome]:
-    outcome, modules = Outcome(), parts.code.modules
+    outcome = Outcome()
+    modules = parts.code.modules
     with (
         calls.recording() as made,
         source_lines.watching(modules) as tracer,

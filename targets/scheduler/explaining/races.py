@@ -30,8 +30,10 @@ class _Scripting:
 
     def __init__(self, parts: OwnParts, operations: Operations) -> None:
         assert parts.shape is not None, "only a scheduler has races"
-        self._parts, self._has_callbacks = parts, parts.shape.has_callbacks
-        now_s, story = concurrent.BEGIN_S, [Operation("create", (concurrent.BEGIN_S,))]
+        self._parts = parts
+        self._has_callbacks = parts.shape.has_callbacks
+        now_s = concurrent.BEGIN_S
+        story = [Operation("create", (concurrent.BEGIN_S,))]
         for operation in operations:
             now_s += operation.arguments[0] if operation.name == WAIT else 0
             story.append(_at(now_s, operation))

@@ -35,7 +35,9 @@ class RunsWriter:
 
     def __init__(self, parts: OwnParts, calls: CallWriter, sampled: Sequence[Outcome]) -> None:
         assert parts.shape is not None, "the subject is a scheduler"
-        self._parts, self._shape, self._calls = parts, parts.shape, calls
+        self._parts = parts
+        self._shape = parts.shape
+        self._calls = calls
         self._callbacks: dict[str, Behavior | None] = {}
         self._instance = sampled[0].instance
         self._may_have_run = False
@@ -66,7 +68,8 @@ class RunsWriter:
 
     def call(self, operation: Operation) -> str:
         """Return the statements for an operation."""
-        life, values = self._shape.life, values_of(operation)
+        life = self._shape.life
+        values = values_of(operation)
         creation = [
             f"scheduler = {self._calls.creation(values)}"
             if operation.name in ("create", "reopen")
@@ -101,8 +104,10 @@ class RunsWriter:
             return [Step(f"jobs = collections.defaultdict({mock})")]
         if operation.name not in ADDING_STEPS:
             return []
-        name, method = operation.arguments[1], operation.name.removesuffix("_invalid")
-        is_known, behavior = name in self._callbacks, self._callbacks.get(name)
+        name = operation.arguments[1]
+        method = operation.name.removesuffix("_invalid")
+        is_known = name in self._callbacks
+        behavior = self._callbacks.get(name)
         self._callbacks[name] = None
         if behavior is not None:
             return [Step(f"{self.callback(name)}.side_effect = None")]
@@ -178,7 +183,8 @@ class RunsWriter:
             before = [Step(f"{self.callback(name)}.reset_mock()")] if self._may_have_run else []
             before += self.steps(story[-1], outcome)
             return Ending(expected, Step(count, str([*outcome.runs].count(name))), check, before)
-        call, runs = self.call(story[-1]), repr([*outcome.runs])
+        call = self.call(story[-1])
+        runs = repr([*outcome.runs])
         within = _within(f"runs.count({literal(name)})", fewest, most)
         assertion = f"assert {within if most else f'{literal(name)} not in runs'}"
         if outcome.ticks == 1:

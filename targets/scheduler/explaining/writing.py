@@ -31,12 +31,14 @@ class StoryWriter:
 
     def __init__(self, parts: OwnParts, story: Sequence[Operation], *, hangs: bool = False) -> None:
         """With `hangs`, the last operation is not made."""
-        self._parts, self._story = parts, story
+        self._parts = parts
+        self._story = story
         kind = RunsWriter if parts.next_time is None else NextTimeWriter
         # The sample adds the clocks that the story does not reach, but that it would after a fix.
         sample = kind.sample(parts)
         outcomes, self._use = observe(parts, [*sample, *story[: -1 if hangs else None]])
-        sampled, self.outcomes = outcomes[: len(sample)], outcomes[len(sample) :]
+        sampled = outcomes[: len(sample)]
+        self.outcomes = outcomes[len(sample) :]
         self.clock = clock_for(parts, self._use, story[0].arguments[0])
         self.calls = CallWriter(parts, self.clock)
         self.subject = kind(parts, self.calls, sampled)
@@ -138,7 +140,8 @@ def _in_background(writer: StoryWriter, steps: Sequence[Step], error: BaseExcept
     if not can_replay(error):
         script = scripts.raising(scripts.Setting(()), steps[-1].code, error, may_reject=False)
         return Ending("no endless loop", script.session[-1], script.test, steps[:-1])
-    clock, before = writer.clock, [*steps]
+    clock = writer.clock
+    before = [*steps]
     clock.variables.append("errors = []")
     if clock.has_virtual_loop:
         handler = 'lambda _, context: errors.append(context.get("exception"))'

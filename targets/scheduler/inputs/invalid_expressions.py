@@ -64,7 +64,8 @@ def _impossible(draw: st.DrawFn) -> str:
 @st.composite
 def _at_a_bound(draw: st.DrawFn) -> str:
     """Put a number that is out of range, or 0, into a term of any kind."""
-    fields, index = draw(_VALID), draw(st.integers(0, len(FIVE) - 1))
+    fields = draw(_VALID)
+    index = draw(st.integers(0, len(FIVE) - 1))
     field = FIVE[index]
     beyond = [text for text in invalid_fragments.beyond(field) if len(text) <= _MOST_DIGITS]
     wrong = draw(st.just("0") | st.sampled_from(beyond))
@@ -76,7 +77,8 @@ def _at_a_bound(draw: st.DrawFn) -> str:
 @st.composite
 def _with_wrong_step(draw: st.DrawFn) -> str:
     """Give a field a step that does not advance, that is missing, or that exceeds every field."""
-    fields, index = draw(_VALID), draw(st.integers(0, len(FIVE) - 1))
+    fields = draw(_VALID)
+    index = draw(st.integers(0, len(FIVE) - 1))
     step = draw(st.sampled_from(("0", "-1", "", "100")))
     fields[index] = f"{fields[index].partition('/')[0]}/{step}"
     return " ".join(fields)

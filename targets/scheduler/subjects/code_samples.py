@@ -163,7 +163,8 @@ class _Trial:
 
     def fitted(self, shape: Shape, operation: str) -> Shape | None:
         """Return the shape in which an operation adds a job that runs, or None."""
-        method, wrong = shape.methods[operation], None
+        method = shape.methods[operation]
+        wrong = None
         for unit in _units(method, operation, shape.form):
             methods = {**shape.methods, operation: dataclasses.replace(method, unit=unit)}
             candidate = dataclasses.replace(shape, methods=methods)

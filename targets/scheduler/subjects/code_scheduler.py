@@ -69,7 +69,9 @@ class OwnScheduler:
         open_instance: Callable[[Callable[..., object], Timeline], Instance] | None = None,
     ) -> None:
         """Create and open the user's object. `open_instance` replaces the shape's life cycle."""
-        self._code, self._shape, self._timeline = shape.code, shape, timeline
+        self._code = shape.code
+        self._shape = shape
+        self._timeline = timeline
         self._runs: list[Run] = []
         self._behaviors: dict[str, Behavior] = {}
         self._errors: list[Exception] = []
@@ -110,7 +112,8 @@ class OwnScheduler:
 
     def bound(self, operation: str, **values: Any) -> functools.partial[Any]:
         """Return the call of the user's method. `now`, `zone` and `callback` have defaults."""
-        method, name = self._shape.methods[operation], values.get("name", "")
+        method = self._shape.methods[operation]
+        name = values.get("name", "")
 
         def callback(*_: object, **__: object) -> _Result:
             return self._run(name)
@@ -185,7 +188,8 @@ class OwnScheduler:
 
     def take_runs(self) -> list[Run]:
         """Return the calls of callbacks that have not been taken yet."""
-        runs, self._runs = self._runs, []
+        runs = self._runs
+        self._runs = []
         return runs
 
     def wait(self, seconds: float) -> None:
@@ -200,10 +204,12 @@ class OwnScheduler:
         elif not self._shape.is_asynchronous and not timeline.has_started_threads:
             timeline.wait(seconds)
         else:
-            most_timers, stretch_s = timeline.timer_count + MOST_TIMERS, _FIRST_STRETCH_S
+            most_timers = timeline.timer_count + MOST_TIMERS
+            stretch_s = _FIRST_STRETCH_S
             while seconds > 0 and timeline.timer_count < most_timers:
                 self._pass(min(stretch_s, seconds))
-                seconds, stretch_s = seconds - stretch_s, 2 * stretch_s
+                seconds = seconds - stretch_s
+                stretch_s = 2 * stretch_s
             if self._shape.is_asynchronous:
                 timeline.run(_settle)
             self._pass(0)

@@ -21,7 +21,8 @@ class Reference:
     """Whether it reports runs through callbacks."""
 
     def __init__(self, timeline: Timeline) -> None:
-        self._timeline, self._disk = timeline, MemoryDisk()
+        self._timeline = timeline
+        self._disk = MemoryDisk()
         self._scheduler = self._started()
 
     def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:

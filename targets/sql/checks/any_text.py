@@ -37,7 +37,8 @@ def require(data: bytes, normalize: Digest, features: Features) -> None:
         rules.ANY_TEXT.excuse(REJECTED)
         return
     pieces = scan.scan(text)
-    word, number = _absent(WORDS, text), _absent(NUMBERS, text)
+    word = _absent(WORDS, text)
+    number = _absent(NUMBERS, text)
     other = _Other(word, number, FORMS[zlib.crc32(data) % len(FORMS)])
     with rules.ANY_TEXT:
         _require_hidden(pieces, other, digest, normalize)

@@ -121,14 +121,16 @@ def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
     if len(text) > growth.BRIEF_BYTES - FILLING_BYTES:
         return
     is_due = resource.every <= 1 or not zlib.crc32(_encoded(text)) % FILLED_ONE_IN
-    at, enclosed = 0, 0
+    at = 0
+    enclosed = 0
     for piece in scan(text):
         enclosed += piece.kind in ENCLOSED
         is_new = (oracle, piece.kind) not in _met
         if piece.kind in ENCLOSED and enclosed <= FILLED and (is_due or is_new):
             _met.add((oracle, piece.kind))
             middle = at + (len(piece.text) + 1) // 2
-            head, tail = _encoded(text[:middle]), _encoded(text[middle:])
+            head = _encoded(text[:middle])
+            tail = _encoded(text[middle:])
             for filling in FILLINGS:
                 times = FILLING_BYTES // len(filling)
                 yield piece.kind, filling, head + filling * times + tail

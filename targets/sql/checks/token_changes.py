@@ -45,7 +45,8 @@ class _Statement:
     """A statement with the digest of its plain form."""
 
     def __init__(self, tokens: list[Token], digest: Digest) -> None:
-        self.tokens, self._digest = tokens, digest
+        self.tokens = tokens
+        self._digest = digest
         self.plain = [_plain(token, index) for index, token in enumerate(tokens)]
         self.text = "".join(self.plain)
         note("sent", self.text)
@@ -143,7 +144,9 @@ def _marker(index: int) -> str:
 
 def _values(tokens: list[Token]) -> Iterator[int]:
     """Yield the positions of the literals that are values, unlike the 1 of `ORDER BY 1`."""
-    before, lists, was_list = "", list[bool](), False
+    before = ""
+    lists = list[bool]()
+    was_list = False
     for index, token in enumerate(tokens):
         if token.kind in (TokenKind.BLANK, TokenKind.COMMENT):
             continue
@@ -184,8 +187,10 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
 
 def _require_layout(statement: _Statement, features: Features) -> None:
     """Check comments, whitespace and case as declared, or as far as plain ones are ignored."""
-    comments, blanks = statement.indexes(TokenKind.COMMENT), statement.indexes(TokenKind.BLANK)
-    comment, blank = TokenKind.COMMENT.value, TokenKind.BLANK.value
+    comments = statement.indexes(TokenKind.COMMENT)
+    blanks = statement.indexes(TokenKind.BLANK)
+    comment = TokenKind.COMMENT.value
+    blank = TokenKind.BLANK.value
     # Dropping a line comment may leave another amount of whitespace than a block comment.
     if statement.ignores(dict.fromkeys(comments, "-- other\n")):
         statement.require_same(rules.SAME_LAYOUT, comment, statement.own(comments))

@@ -67,7 +67,8 @@ def is_dear(body: bytes) -> bool:
 def _run(data: bytes, body: bytes, subject: Implementation) -> None:
     text, choices = read(data)
     name = subject.chosen(text, choices)
-    operation, options = subject.operations[name], choices.rest()
+    operation = subject.operations[name]
+    options = choices.rest()
     subject.note_call(name, text, options)
     attempts.record(Attempt(name, text, options))
     result: object = None

@@ -77,7 +77,8 @@ def assess(failed: FailedCase) -> Assessment:
 
 
 def _of_digests(facts: Digests, subject: Implementation, *, is_generated: bool) -> Assessment:
-    pair, features = facts.pair, subject.features
+    pair = facts.pair
+    features = subject.features
     lexer = Lexer.of(features, pair.promise)
     input_class = _class_of_pair(pair) if is_generated else validity.class_of(pair.second, lexer)
     if leaks.find(facts, lexer):
@@ -99,7 +100,8 @@ def _class_of_input(failed: FailedCase) -> InputClass:
         return _class_of_pair(pair)
     if failed.check == "linear" and large_growth.requested(failed.data):
         return InputClass.EXTREME
-    text, features = read(failed.data)[0], subject.features
+    text = read(failed.data)[0]
+    features = subject.features
     if subject.name == "sqlglot-jsonpath":
         return InputClass.VALID if sqlglot_jsonpath.is_plain(text) else InputClass.MALFORMED
     if subject.digest is None:

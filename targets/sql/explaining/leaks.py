@@ -67,7 +67,8 @@ def planted(leak: Leak, reveals: Callable[[str, str], bool]) -> tuple[str, str] 
     tokens, position = leak
     kind = tokens[position].kind
     secret = SECRET if kind is TokenKind.STRING else SECRET_NUMBER
-    before, after = written(tokens[:position]), written(tokens[position + 1 :])
+    before = written(tokens[:position])
+    after = written(tokens[position + 1 :])
     if secret in (before + after).lower():
         return None
     texts = (before + literal + after for literal in _with_secret(tokens[position], secret))

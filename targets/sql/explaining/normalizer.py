@@ -39,7 +39,8 @@ _OF_ONE_RESULT: Final = {
 
 def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
     """Return the calls that show a failure."""
-    facts, attempt = failed.facts, failed.attempt
+    facts = failed.facts
+    attempt = failed.attempt
     pair = facts.pair if isinstance(facts, Digests) else pairs.decode(failed.data)
     lexer = Lexer.of(subject.features, pair.promise if pair else "")
     writer = _Writer(subject, Spelling.of(subject.code, failed.calls), lexer)
@@ -70,7 +71,9 @@ class _Writer:
     """The writer of calls to one normalizer."""
 
     def __init__(self, subject: OwnNormalizer, spelling: Spelling, lexer: Lexer) -> None:
-        self._subject, self.spelling, self._lexer = subject, spelling, lexer
+        self._subject = subject
+        self.spelling = spelling
+        self._lexer = lexer
         self._accessor = _accessor(subject.sample, subject.field)
         self.setting = scripts.Setting((*spelling.imports, "import re"))
 
@@ -263,10 +266,8 @@ class _Writer:
             return digest is not None and self._digest(digest) not in (digest, None)
 
         (text,) = shrunk(self._moved((text,), fails), self._lexer, fails)
-        once, twice = (
-            self.call(text) + self._accessor,
-            self.spelling.call("digest") + self._accessor,
-        )
+        once = self.call(text) + self._accessor
+        twice = self.spelling.call("digest") + self._accessor
         script = self._script({"digest": once, "again": twice}, "again == digest")
         session = [scripts.Step(code) for code in (f"digest = {once}", "digest", twice)]
         script = dataclasses.replace(script, session=session)

@@ -27,7 +27,9 @@ _SETTING: Final = scripts.Setting(
 
 def explain(failed: FailedCase, subject: Implementation) -> Explanation:
     """Return the call that has raised. The farm drops it if the failure needs further calls."""
-    function, attempt, violation = FUNCTIONS[subject.name], failed.attempt, failed.violation
+    function = FUNCTIONS[subject.name]
+    attempt = failed.attempt
+    violation = failed.violation
     # The summary of a wrong answer already names the construct and the dialect that it needs.
     needs = (violation.summary,) if violation else ()
     script = None

@@ -75,7 +75,9 @@ class _Search:
     """A greedy search, which ends after a fixed number of candidates or of calls."""
 
     def __init__(self, slots: list[Slot], lexer: Lexer, fails: Callable[..., bool]) -> None:
-        self.slots, self._lexer, self._fails = slots, lexer, fails
+        self.slots = slots
+        self._lexer = lexer
+        self._fails = fails
         self._count = len(slots[0]) if slots else 1
         self._seen: set[tuple[str, ...]] = set()
         self._calls = 0
@@ -127,7 +129,8 @@ class _Search:
             pass
 
     def _unwrapped(self) -> Iterator[list[Slot]]:
-        slots, opened = self.slots, []
+        slots = self.slots
+        opened = []
         for index, slot in enumerate(slots):
             if slot[0] == "(":
                 opened.append(index)
@@ -194,7 +197,9 @@ class _Search:
         self._calls += 1
         if not self._fails(*texts):
             return False
-        self.slots, self._tokens, self._is_valid = slots, tokens, is_valid
+        self.slots = slots
+        self._tokens = tokens
+        self._is_valid = is_valid
         return True
 
 
@@ -223,7 +228,8 @@ def _keeps_roles(tokens: list[Token], before: list[Token]) -> bool:
 
 
 def _clauses_of_values(tokens: list[Token]) -> set[str]:
-    found, clauses = set(), [""]
+    found = set()
+    clauses = [""]
     for token in tokens:
         if token.kind in LITERALS:
             found.add(clauses[-1])

@@ -101,7 +101,9 @@ def _value(value: object) -> str:
 
 def explain(failed: FailedCase, subject: Implementation) -> Explanation | None:
     """Return the calls that show a failure."""
-    facts, attempt, error = failed.facts, failed.attempt, failed.error
+    facts = failed.facts
+    attempt = failed.attempt
+    error = failed.error
     if isinstance(facts, Source):
         return _for_source(facts)
     if isinstance(attempt, Command):
@@ -169,7 +171,8 @@ def _equal(actual: str, wanted: str, *statements: str, shown: str = "") -> scrip
 
 
 def _for_format(call: _Call, demand: object) -> Explanation:
-    options, sql = call.options, f"sql = {literal(call.text)}"
+    options = call.options
+    sql = f"sql = {literal(call.text)}"
     formatted = call.written("sql")
     if demand is Demand.SAME_IN_SOURCE:
         language = options["output_format"]
@@ -181,7 +184,8 @@ def _for_format(call: _Call, demand: object) -> Explanation:
             return dataclasses.replace(found, needs=("another option",))
         return dataclasses.replace(found, needs=(*found.needs, f"{language} code"))
     if demand is Demand.SAME_COMMENTS:
-        wanted, expected = "comments(sql)", "the same comments"
+        wanted = "comments(sql)"
+        expected = "the same comments"
         if options.get("strip_comments"):
             wanted = '[one for one in comments(sql) if one[2:3] == "+"]'
             expected = "no comment, apart from the hints"
@@ -197,7 +201,8 @@ def _for_format(call: _Call, demand: object) -> Explanation:
 
 
 def _for_parts(call: _Call, facts: object) -> Explanation:
-    sql, parts = f"sql = {literal(call.text)}", call.written("sql")
+    sql = f"sql = {literal(call.text)}"
+    parts = call.written("sql")
     if isinstance(facts, Boundaries):
         counts = f'[code(part).count(";") for part in {parts} if code(part)]'
         script = _equal(counts, str(list(facts.semicolons)), sql, shown=parts)
@@ -246,7 +251,8 @@ def _for_tree(call: _Call, facts: object) -> Explanation:
         return call.explanation("a name" if facts.is_name else "a keyword", script)
     assert isinstance(facts, Demand), "each violation of a tree has facts"
     expected, actual, wanted = _OF_TREES[facts]
-    sql, parsed = f"sql = {literal(call.text)}", f"statements = {call.written('sql')}"
+    sql = f"sql = {literal(call.text)}"
+    parsed = f"statements = {call.written('sql')}"
     return call.explanation(expected, _equal(actual, wanted, sql, parsed))
 
 
@@ -262,7 +268,8 @@ def _for_exception(call: _Call, error: BaseException) -> Explanation:
     if first is None or not getattr(group, "is_group", False):
         script = scripts.raising(SETTING, call.written(), error, may_reject=True)
         return call.explanation("a result or SQLParseError", script)
-    kind, name = type(group).__name__, first.f_code.co_name
+    kind = type(group).__name__
+    name = first.f_code.co_name
     code = (
         f"group.{name}"
         if isinstance(getattr(type(group), name, None), property)
@@ -281,7 +288,8 @@ def _for_source(facts: Source) -> Explanation:
     if facts.encoding:
         source = f"sql.encode({literal(facts.encoding)}), {literal(facts.encoding)}"
     setting = dataclasses.replace(SETTING, statements=[f"sql = {literal(facts.text)}"])
-    plain, other = "sqlparse.split(sql)", f"sqlparse.split({source})"
+    plain = "sqlparse.split(sql)"
+    other = f"sqlparse.split({source})"
     return Explanation(
         function="sqlparse.split",
         expected="the same statements as for the text",
@@ -304,13 +312,17 @@ def _for_command(command: Command) -> Explanation:
         "done = subprocess.run(command, cwd=tmp_path, input=source, capture_output=True)",
     ]
     if isinstance(command.owed, int):
-        actual, wanted, expected = "done.returncode", str(command.owed), f"exit code {command.owed}"
+        actual = "done.returncode"
+        wanted = str(command.owed)
+        expected = f"exit code {command.owed}"
     else:
         ((name, text),) = command.owed.items()
-        actual, wanted = f'(tmp_path / "{name}").read_bytes()', "source"
+        actual = f'(tmp_path / "{name}").read_bytes()'
+        wanted = "source"
         expected = "the unchanged file" if command.destroys else repr(text)
         if not command.destroys:
-            actual, wanted = f"{actual}.decode({literal(command.encoding)})", literal(text)
+            actual = f"{actual}.decode({literal(command.encoding)})"
+            wanted = literal(text)
         if name == PRINTED:
             actual = "done.stdout.decode()"
     needed = ("--in-place",) if "--in-place" in arguments else ()

@@ -12,7 +12,8 @@ from typing import Final
 from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim, Pair
 from fuzzfarm.targets.toolkit.drawing import Draw
 
-STRING, NUMBER = "a string", "a number"
+STRING = "a string"
+NUMBER = "a number"
 LENGTH: Final = "the length of a list"
 TABLE: Final = "the table"
 QUERY: Final = "SELECT a FROM t WHERE {}"

@@ -133,7 +133,8 @@ def drawn_invalid(choices: Choices) -> Options:
 
 def drawn(choices: Choices) -> Options:
     """Read format options from the option bytes. The default is no options."""
-    switches, valued = choices.integer(0, 255), choices.integer(0, 255)
+    switches = choices.integer(0, 255)
+    valued = choices.integer(0, 255)
     options: Options = {name: True for bit, name in enumerate(SWITCHES) if switches & 1 << bit}
     for bit, (name, values) in enumerate(VALUES):
         if valued & 1 << bit:
@@ -167,7 +168,8 @@ def require_kept(text: str, result: str, options: Options) -> None:
 
 def _broken(text: str, result: str, options: Options) -> str:
     """Describe in a few words what formatting broke, or return "" if nothing is broken."""
-    old, new = scan.scan(text), scan.scan(result)
+    old = scan.scan(text)
+    new = scan.scan(result)
     recased = "keyword_case" in options or "identifier_case" in options
     if recased and not text.isascii():
         return ""

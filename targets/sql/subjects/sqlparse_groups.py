@@ -164,23 +164,31 @@ def _require_answers(part: Match, group: Any, text: str) -> None:
     answer: object
     match part.rule:
         case "aliased":
-            answer, wanted = group.get_alias(), inside.split()[-1]
+            answer = group.get_alias()
+            wanted = inside.split()[-1]
         case "ordered":
-            answer, wanted = group.get_ordering(), " ".join(inside.split()[1:])
+            answer = group.get_ordering()
+            wanted = " ".join(inside.split()[1:])
         case "cast":
-            answer, wanted = group.get_typecast(), inner["type"]
+            answer = group.get_typecast()
+            wanted = inner["type"]
         case "comparison":
-            answer, wanted = f"{group.left} {group.right}", f"{inner['left']} {inner['right']}"
+            answer = f"{group.left} {group.right}"
+            wanted = f"{inner['left']} {inner['right']}"
         case "function":
-            answer, wanted = group.get_name(), inside.partition("(")[0]
+            answer = group.get_name()
+            wanted = inside.partition("(")[0]
         case "over":
-            answer, wanted = str(group.get_window()), inside[inside.index("OVER") + 4 :].strip()
+            answer = str(group.get_window())
+            wanted = inside[inside.index("OVER") + 4 :].strip()
         case "case":
             count = inside.count("WHEN") + inside.count("ELSE") - _nested(part, text)
-            answer, wanted = str(len(group.get_cases(skip_ws=True))), str(count)
+            answer = str(len(group.get_cases(skip_ws=True)))
+            wanted = str(count)
         case "identifier_list" | "ordered_list":
             count = len(part.parts)
-            answer, wanted = str(len(list(group.get_identifiers()))), str(count)
+            answer = str(len(list(group.get_identifiers())))
+            wanted = str(count)
         case _:
             return
     if answer != wanted:

@@ -89,7 +89,8 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
 
 
 def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
-    call, options = choices.choice(tuple(CALLS)), choices.choice(tuple(OPTIONS))
+    call = choices.choice(tuple(CALLS))
+    options = choices.choice(tuple(OPTIONS))
     text = result = source.decode(encoding)
     code, outputs = CALLS[call]
     note("command", f"sqlformat {call} {options} --encoding {encoding}")
@@ -101,7 +102,8 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     except (SQLParseError, UnicodeEncodeError):
         if PRINTED in outputs:
             return
-        code, outputs = 1, ()
+        code = 1
+        outputs = ()
     folder = _folder(os.getpid())
     for name in "ab":
         (folder / name).write_bytes(source)
@@ -150,7 +152,8 @@ def _folder(pid: int) -> pathlib.Path:
 
 def _sqlformat(line: str, source: bytes) -> tuple[int | None, str]:
     """Run `sqlformat` and return its exit code and output. The code is None for unknown options."""
-    printed, usual = io.StringIO(), sys.stdin
+    printed = io.StringIO()
+    usual = sys.stdin
     sys.stdin = io.TextIOWrapper(io.BytesIO(source))
     try:
         with contextlib.redirect_stdout(printed), contextlib.redirect_stderr(io.StringIO()):

@@ -33,9 +33,11 @@ def split(text: str, choices: Choices) -> None:
         parts = sqlparse.split(text, **options)
     except SQLParseError:
         return
-    expected, found = ink(text), ink("".join(parts))
+    expected = ink(text)
+    found = ink("".join(parts))
     if options:
-        expected, found = expected.replace(";", ""), found.replace(";", "")
+        expected = expected.replace(";", "")
+        found = found.replace(";", "")
     if expected != found:
         raise Violation(
             "split: the parts do not join to the text",

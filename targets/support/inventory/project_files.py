@@ -63,7 +63,8 @@ class Inventory:
 
     def entry(self, file: pathlib.Path) -> Entry:
         """Return the role of a file below the root, which may have been deleted."""
-        relative, package = file.relative_to(self.root), self.package_of(file)
+        relative = file.relative_to(self.root)
+        package = self.package_of(file)
         if ".fuzzfarm" in relative.parts:
             return Entry(Role.DOCUMENT, "it is a triage decision or a kept input")
         top = self._entry_of(package) if package else _UNUSED

@@ -148,7 +148,8 @@ def _check_patching(*, counts: bool) -> None:
         comparisons.append((left, right, dis.cmp_op[operator >> FLAG_BITS]))
         return False
 
-    usual_branch, usual_comparison = atheris._trace_branch, atheris._trace_cmp
+    usual_branch = atheris._trace_branch
+    usual_comparison = atheris._trace_cmp
     on_branch(branches.append)
     on_comparison(compare)
     try:
@@ -200,8 +201,11 @@ def count_branches(code: types.CodeType) -> int:
 
     atheris counts the start, each target of a jump, and the instruction after a conditional jump.
     """
-    instructions, jumps, starts = code.co_code, _jumps(), {0}
-    operations, arguments = instructions[::2], instructions[1::2]
+    instructions = code.co_code
+    jumps = _jumps()
+    starts = {0}
+    operations = instructions[::2]
+    arguments = instructions[1::2]
     for index in itertools.compress(itertools.count(), map(jumps.__contains__, operations)):
         size, direction, is_conditional = jumps[operations[index]]
         first = index

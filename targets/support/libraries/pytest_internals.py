@@ -184,7 +184,8 @@ def self_test(folder: pathlib.Path) -> None:
     file = folder / "test_sample.py"
     file.write_text(_SAMPLE, encoding="utf-8")
     (folder / "pytest.ini").touch()  # the settings of the folders above must not apply
-    sources, executed = [], []
+    sources = []
+    executed = []
 
     def is_stale(_bytecode: str, source: str) -> bool:
         sources.append(source)

@@ -36,7 +36,8 @@ KEPT_LOG_BYTES = 1 << 22
 """The size of the end of a log that is kept. The space of earlier output is released."""
 TICK_S = 0.25
 KILL_S = 5.0
-_PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
+_PR_SET_PDEATHSIG = 1
+_PR_SET_CHILD_SUBREAPER = 36
 _PR_GET_CHILD_SUBREAPER = 37
 _PUNCH_HOLE = 3
 SWEEP = "--sweep"
@@ -130,7 +131,8 @@ def end_descendants(grace_s: float = 0.0, *, terminate: bool = False) -> None:
 
     They first get `grace_s` seconds to exit by themselves, after a SIGTERM if `terminate` is set.
     """
-    began_s, terminated = time.monotonic(), set[int]()
+    began_s = time.monotonic()
+    terminated = set[int]()
     with contextlib.suppress(ChildProcessError):  # none is left
         while (waited_s := time.monotonic() - began_s) < grace_s + KILL_S:
             while os.waitpid(-1, os.WNOHANG)[0]:
@@ -165,7 +167,8 @@ def tag(pid: int, number: int | None) -> None:
 
 def kill_tagged(number: int) -> None:
     """Kill the processes with this tag, including those that are forked meanwhile."""
-    deadline_s, is_clean = time.monotonic() + KILL_S, False
+    deadline_s = time.monotonic() + KILL_S
+    is_clean = False
     while not is_clean and time.monotonic() < deadline_s:
         is_clean = True
         for pid in process_ids():
@@ -212,7 +215,8 @@ class _Guardian:
 
     def kill(self) -> None:
         """Kill all descendants, including those that are forked meanwhile."""
-        self._server, self._members = 0, []
+        self._server = 0
+        self._members = []
         end_descendants(self._grace_s, terminate=True)
 
     def _reap(self) -> None:
@@ -237,7 +241,8 @@ class _Guardian:
         os.close(report)
         number = os.read(problem, 16)
         os.close(problem)
-        self._server, self._ticks = 0 if number else pid, 0
+        self._server = 0 if number else pid
+        self._ticks = 0
         _send(*((FAILED, int(number)) if number else (STARTED, pid)))
 
     def _enforce_limits(self) -> None:

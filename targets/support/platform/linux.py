@@ -21,8 +21,10 @@ MEMORY_LIMIT_FILE = "/sys/fs/cgroup/memory.max"
 _PIDFD_OPEN = 434
 """The system call number of `pidfd_open`, which is the same on x86-64 and Arm."""
 _CLOSE_ON_EXEC = _PR_SET_PDEATHSIG = 1
-_SIGKILL, _OWNER = 9, 0o700
-_IPPROTO_TCP, _TCP_QUICKACK = 6, 12
+_SIGKILL = 9
+_OWNER = 0o700
+_IPPROTO_TCP = 6
+_TCP_QUICKACK = 12
 _mallinfo: list[Any] = []
 _list_folder = os.listdir  # the code under test may replace it with a fake file system
 
@@ -212,8 +214,11 @@ def address_space_left(used_bytes: int) -> int:
 def usage_meter() -> Callable[[], tuple[int, int, int]]:
     # A test may replace the module `os` with a fake file system, and a leak may leave no
     # descriptor free.
-    pread, fstat, listdir = os.pread, os.fstat, os.listdir
-    stat, folder = os.open("/proc/self/stat", os.O_RDONLY), os.open("/proc/self/fd", os.O_RDONLY)
+    pread = os.pread
+    fstat = os.fstat
+    listdir = os.listdir
+    stat = os.open("/proc/self/stat", os.O_RDONLY)
+    folder = os.open("/proc/self/fd", os.O_RDONLY)
 
     def read() -> tuple[int, int, int]:
         fields = pread(stat, 1024, 0).rpartition(b")")[2].split()

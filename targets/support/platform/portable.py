@@ -31,7 +31,8 @@ except ModuleNotFoundError as error:  # an exported test has this code, but need
 UNNAMED_FILE = 0
 TAGS: Final = "FUZZ_COMMAND_TAGS"
 """The internal variable with the tags of the commands that a process descends from."""
-KILL_S, SWEEP_DELAY_S = 5.0, 0.2
+KILL_S = 5.0
+SWEEP_DELAY_S = 0.2
 OPEN_FILES: Final = 10240
 """The largest soft limit on open files that every version of macOS accepts. It starts at 256."""
 _STATES: Final[dict[str, str]] = {

@@ -52,7 +52,8 @@ class ThreadWatch:
 
     def close(self) -> None:
         """Close the file."""
-        descriptor, self._descriptor = self._descriptor, -1
+        descriptor = self._descriptor
+        self._descriptor = -1
         os.close(descriptor)
 
 

@@ -144,7 +144,8 @@ class ForkedChild:
         try:
             pid, status = os.waitpid(self.pid, flags)
         except ChildProcessError:  # the status is lost if SIGCHLD is ignored; Popen reports 0, too
-            pid, status = self.pid, 0
+            pid = self.pid
+            status = 0
         if pid:
             self.returncode = os.waitstatus_to_exitcode(status)
 

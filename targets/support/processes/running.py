@@ -16,7 +16,8 @@ class Finished:
 
     def __init__(self, returncode: int, stdout: bytes, stderr: bytes) -> None:
         self.returncode = returncode
-        self.raw_stdout, self.raw_stderr = stdout, stderr
+        self.raw_stdout = stdout
+        self.raw_stderr = stderr
 
     def check_returncode(self, program: str) -> None:
         """Raise subprocess.CalledProcessError if the command has failed."""

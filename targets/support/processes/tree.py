@@ -48,7 +48,8 @@ class ProcessTree:
         keeps_earlier: bool = False,
     ) -> None:
         require_linux("starting a server")
-        self._log_file, self._keeps_earlier = log_file, keeps_earlier
+        self._log_file = log_file
+        self._keeps_earlier = keeps_earlier
         output = host.memory_file("server-log")
         fcntl.fcntl(output, fcntl.F_SETFL, os.O_APPEND)
         self.log = Log(output)

@@ -52,7 +52,8 @@ class Boundary:
 
     def is_local(self, real_path: str) -> bool:
         """Return whether a path without links names a file with the user's own data."""
-        path, root = pathlib.Path(real_path), pathlib.Path(self.root)
+        path = pathlib.Path(real_path)
+        root = pathlib.Path(self.root)
         if is_installed(real_path) or not os.path.isfile(path):  # noqa: PTH113 - it never raises
             return False
         chain = [part for part in (path, *path.parents) if not root.is_relative_to(part)]

@@ -189,7 +189,8 @@ def _execute(build: Build, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
 
 @contextlib.contextmanager
 def _locked(file: IO[bytes], build: Build) -> Iterator[None]:
-    began_s, is_announced = time.monotonic(), False
+    began_s = time.monotonic()
+    is_announced = False
     while not _try_lock(file):
         waited_s = time.monotonic() - began_s
         if waited_s > build.timeout_s:

@@ -61,7 +61,8 @@ class Program:
 
     def close(self) -> None:
         """End the program and its guardian."""
-        connection, self._connection = self._connection, None
+        connection = self._connection
+        self._connection = None
         if connection is not None and connection.owner == os.getpid():
             connection.close()
 

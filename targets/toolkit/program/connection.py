@@ -105,7 +105,9 @@ class Connection:
         self._tree.kill()
         os.close(self._requests)
         os.close(self._replies)
-        self._requests, self._replies, self.pid = -1, -1, 0
+        self._requests = -1
+        self._replies = -1
+        self.pid = 0
 
     def close(self) -> None:
         """Stop the program, and release the process that guards it."""
@@ -142,7 +144,9 @@ class Connection:
 
     def _awaited(self, first: bytes, unsent: memoryview, limit_s: float, extra_s: float) -> bytes:
         """Send the rest of a request, and return the data up to the chunk with a line break."""
-        watch, chunks, size = _Watch(self._tree), [first], len(first)
+        watch = _Watch(self._tree)
+        chunks = [first]
+        size = len(first)
         if unsent:
             self._events.register(self._requests, select.POLLOUT)
         while True:
@@ -225,7 +229,8 @@ class Connection:
 
     def _death(self) -> Exception:
         self._await_exit()
-        code, output = self._tree.exit_code(), self._output()
+        code = self._tree.exit_code()
+        output = self._output()
         if self._tree.is_too_big:
             return ProgramCrash(Cause.MEMORY, output)
         if code is None:
@@ -289,7 +294,8 @@ class _Watch:
             listener()
         self._looked_s = time.monotonic()
         members = self._tree.members()
-        stats, states = procfs.stats(members), procfs.states(members)
+        stats = procfs.stats(members)
+        states = procfs.states(members)
         if "T" in states:
             raise disturbed(FROZEN)
         cpu_s = sum(stat.total_s for stat in stats)
@@ -299,7 +305,8 @@ class _Watch:
             asleep_s = LOOK_MS / 1000 if states.isdisjoint("RD") else 0.0
             self._used_s += max(cpu_s - self._cpu_s, asleep_s)
             self.grown_bytes += resident_bytes - self.resident_bytes
-        self._cpu_s, self.resident_bytes = cpu_s, resident_bytes
+        self._cpu_s = cpu_s
+        self.resident_bytes = resident_bytes
         return self._used_s
 
 

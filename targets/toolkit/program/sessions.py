@@ -33,7 +33,8 @@ def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange
     """
     found: list[Step] = []
     variables: dict[int | None, str] = {}
-    made, time_ms = 0, None
+    made = 0
+    time_ms = None
     for index, (request, reply) in enumerate(exchanges, 1):
         operation = interface.operation(request.operation)
         if interface.is_object and interface.has_clock and request.time_ms != time_ms:
@@ -75,7 +76,8 @@ def _statement(language: Language, operation: Operation, request: Request, varia
     if Kind.TEXTS in operation.parameters.values():
         first = len(operation.parameters) - 1
         words[first:] = [language.texts(words[first:])]
-    arguments, owner = ", ".join(words), operation.owner
+    arguments = ", ".join(words)
+    owner = operation.owner
     if operation.method in CONSTRUCTORS:
         return language.creation(owner, operation.method, variable, arguments)
     if owner:

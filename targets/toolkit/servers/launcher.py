@@ -160,11 +160,13 @@ class Launched(Server):
         self, settings: ServerSettings, ready: Ready = listens, prepare: Prepare | None = None
     ) -> None:
         super().__init__(settings)
-        self._ready, self._prepare = ready, prepare
+        self._ready = ready
+        self._prepare = prepare
         self._slot: _Slot | None = None
         self._executions = 0
         self._examined_s = 0.0
-        self._has_run, self._failed_starts = False, 0
+        self._has_run = False
+        self._failed_starts = 0
 
     @property
     def folder(self) -> pathlib.Path:
@@ -237,7 +239,8 @@ class Launched(Server):
 
     def _own(self) -> _Slot:
         if self._slot is None or self._slot.owner != os.getpid():
-            words, values = self.settings.command, {"project": self.settings.project}
+            words = self.settings.command
+            values = {"project": self.settings.project}
             self._slot = _Slot(self.settings, self.command_line(words, values) if words else ())
         return self._slot
 
@@ -263,7 +266,10 @@ class Launched(Server):
         if slot.coverage:
             slot.coverage.attach(observed.pid)
         starts.announce(self.settings.name, slot.coverage)
-        slot.observed, self._executions, self._failed_starts, self._has_run = observed, 0, 0, True
+        slot.observed = observed
+        self._executions = 0
+        self._failed_starts = 0
+        self._has_run = True
         return observed
 
     def _start(self, slot: _Slot, settings: ServerSettings) -> Observed:
@@ -363,7 +369,8 @@ class Attached(Server):
                 raise liveness.gone(f"the server at {self.settings.address}", error) from None
 
     def _await_quiet(self) -> None:
-        size, grown_s = -1, 0.0
+        size = -1
+        grown_s = 0.0
         for waited_s in polls(REPORT_S):
             if size != (size := self._reports.size()):
                 grown_s = waited_s

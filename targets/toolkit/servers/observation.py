@@ -74,7 +74,8 @@ class Observed:
             self._await_report()
         if self._tree.exit_code() is not None or not procfs.is_alive(self.pid):
             return self._death()
-        output, has_begun = self._reports.text(), self._reports.have_begun()
+        output = self._reports.text()
+        has_begun = self._reports.have_begun()
         self._reports.skip()
         if has_begun and (failure := failures.of_report(output)):
             return failure
@@ -101,10 +102,13 @@ class Observed:
     def _await_idle(self, most_cpu_s: float, quiet_s: float) -> str:
         """Wait until all threads sleep. Return HANGS or FROZEN if they do not, and otherwise ""."""
         most_cpu_s = most_cpu_s if self._can_idle else 0.0
-        began_s, active_s, listed_s = None, 0.0, 0.0
+        began_s = None
+        active_s = 0.0
+        listed_s = 0.0
         for waited_s in waits.polls(REPORT_S):
             if waited_s > listed_s + 0.1:
-                self._members, listed_s = self._tree.members(), waited_s
+                self._members = self._tree.members()
+                listed_s = waited_s
             states = procfs.states(self._members)
             if "T" in states:
                 return FROZEN
@@ -112,7 +116,8 @@ class Observed:
                 if waited_s >= active_s + quiet_s:
                     return ""
                 continue
-            active_s, used_s = waited_s, procfs.cpu_s(self._members)
+            active_s = waited_s
+            used_s = procfs.cpu_s(self._members)
             began_s = used_s if began_s is None else began_s
             if used_s - began_s >= most_cpu_s and (self._can_idle or waited_s >= quiet_s):
                 break
@@ -133,7 +138,8 @@ class Observed:
         for _ in waits.polls(WRAPPER_S if self.pid != self._tree.pid else REPORT_S):
             if self._tree.exit_code() is not None:
                 break
-        code, output = self._tree.exit_code(), self._reports.text(late=True)
+        code = self._tree.exit_code()
+        output = self._reports.text(late=True)
         if self._tree.is_too_big:
             return ServerFailure(failures.TOO_BIG, None, output)
         if code is None:

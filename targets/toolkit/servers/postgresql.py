@@ -80,9 +80,12 @@ class Database:
         programs = programs_folder()
         if programs is None:
             raise NotStarted("PostgreSQL was not found", INSTALL)
-        self._tree, self._programs, self._folder = tree, programs, folder
+        self._tree = tree
+        self._programs = programs
+        self._folder = folder
         self._settings = dataclasses.replace(settings, project="")  # it needs none of its files
-        self._data, self._password = folder / "data", folder / "password"
+        self._data = folder / "data"
+        self._password = folder / "password"
         remove_tree(folder)
 
     def create(self) -> None:

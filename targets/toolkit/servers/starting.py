@@ -49,7 +49,8 @@ class NotStarted(StartError):
 
     def __init__(self, cause: str, fix: str) -> None:
         super().__init__(cause)
-        self.cause, self.fix = cause, fix
+        self.cause = cause
+        self.fix = fix
 
 
 def command_line(words: Sequence[str], values: Mapping[str, object]) -> list[str]:
@@ -73,7 +74,8 @@ def start(
     logs = [tree.log, *([Log(log)] if log else [])]
     can_mirror = bool(settings.project) and private_files.are_needed()
     for left in reversed(range(TRIES)):
-        port, begins = free_port(), [it.size() for it in logs]
+        port = free_port()
+        begins = [it.size() for it in logs]
         spawn(tree, settings, launch(port), log)
         if _await_ready(tree, settings.start_seconds, ready, port):
             observed = Observed(tree, port, logs)
@@ -82,7 +84,8 @@ def start(
         problem = explained(tree, settings, _output(logs, begins))
         tree.kill()
         if can_mirror and _DENIED.search(_output(logs, begins)):
-            folder, can_mirror = private_files.mirror(id(tree), settings.project), False
+            folder = private_files.mirror(id(tree), settings.project)
+            can_mirror = False
             settings = dataclasses.replace(settings, project=folder)
         elif not left or not _is_taken(logs, begins):
             break

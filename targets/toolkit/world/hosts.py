@@ -314,7 +314,8 @@ class World:
         tasks = []
         for life, closing in self._closing:
             life.is_dead = False
-            life.held, life.skipped = life.skipped, []
+            life.held = life.skipped
+            life.skipped = []
             self.loop.resume(life)
             context = contextvars.copy_context()
             context.run(LIFE.set, life)

@@ -150,7 +150,8 @@ class Lives(asyncio.BaseEventLoop):
 
     def _run_ready(self) -> bool:
         """Run the ready callbacks, except paused and killed ones. Return whether any ran."""
-        ready, ran = self._ready, False
+        ready = self._ready
+        ran = False
         self.callbacks += len(ready)
         for _ in range(len(ready)):
             handle = ready.popleft()
@@ -217,7 +218,8 @@ class VirtualLoop(Lives):
 
     def _run_once(self) -> None:
         """Run the callbacks that are due. If none is ready, first advance to the next event."""
-        timers, posts = self._scheduled, self._posts
+        timers = self._scheduled
+        posts = self._posts
         while timers and timers[0]._cancelled:
             heapq.heappop(timers)._scheduled = False
         if not self._ready and not self._threads_before.issuperset(threading.enumerate()):

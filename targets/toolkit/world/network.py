@@ -149,7 +149,8 @@ class Network:
 
     async def links(self, source: str, target: str) -> tuple[Link, Link]:
         """Return the links in both directions, or raise OSError if they block a new connection."""
-        there, back = self.way(source, target), self.way(target, source)
+        there = self.way(source, target)
+        back = self.way(target, source)
         if there.refuses:
             raise OSError(errno.ENETUNREACH, "Network is unreachable")
         if there.is_cut or back.is_cut:
@@ -166,7 +167,8 @@ class Network:
         listener = self._listening.get(address)
         if listener is None:
             raise ConnectionRefusedError(errno.ECONNREFUSED, f"nobody listens at {address}")
-        near, far = Stream(self, source, address), Stream(self, address, source, listener.life)
+        near = Stream(self, source, address)
+        far = Stream(self, address, source, listener.life)
         near.peer, far.peer = far, near
         listener.take(far)
         return near

@@ -21,7 +21,8 @@ _QUIET_POLLS: Final = 2
 
 def wait_until_idle(is_done: Callable[[], object] = lambda: False) -> None:
     """Return once all other threads of this process sleep, or `is_done()` is true."""
-    end_s, quiet = time.monotonic() + LONGEST_WORK_S, 0
+    end_s = time.monotonic() + LONGEST_WORK_S
+    quiet = 0
     while quiet < _QUIET_POLLS and not is_done() and time.monotonic() < end_s:
         time.sleep(_POLL_S)
         is_busy = host.states([os.getpid()], threading.get_native_id()) & {"R", "D"}

@@ -150,7 +150,8 @@ class Stream(Connection):
 
         Retry while the link is blocked.
         """
-        loop, link = self._network.loop, self._network.way(*self._ends)
+        loop = self._network.loop
+        link = self._network.way(*self._ends)
         while self._way and self._way[0][0] <= loop.time():
             if link.is_cut or link.refuses:
                 self._stuck_s = loop.time() if self._stuck_s is None else self._stuck_s

@@ -79,7 +79,8 @@ class _Replacement:
     def __init__(self, module: Any, name: str, virtual: Callable[..., object]) -> None:
         self.real = getattr(module, name)
         self._virtual = virtual
-        self.__module__, self.__name__ = module.__name__, name
+        self.__module__ = module.__name__
+        self.__name__ = name
         setattr(module, name, self)
 
     def __call__(self, *arguments: object) -> Any:
@@ -215,7 +216,8 @@ def simulated(
     `time.sleep` takes real time, unless `sleep` returns True for it.
     """
     _replacements()
-    state, simulation = random.getstate(), Simulation(clock, random.Random(seed), sleep)
+    state = random.getstate()
+    simulation = Simulation(clock, random.Random(seed), sleep)
     random.seed(seed)
     _simulations.append(simulation)
     try:

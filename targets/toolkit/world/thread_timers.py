@@ -84,7 +84,8 @@ class ThreadTimers:
         self._visitors: set[threading.Thread] = set()
         self._has_changed = threading.Lock()
         self._is_ending = False
-        self._polled_s, self._polls = -math.inf, 0
+        self._polled_s = -math.inf
+        self._polls = 0
         self._patches = contextlib.ExitStack()
         self._errors: list[BaseException] = []
         self.started = 0
@@ -122,7 +123,8 @@ class ThreadTimers:
     @contextlib.contextmanager
     def calling(self) -> Iterator[None]:
         """Within this context, the threads that the current one starts belong to the subject."""
-        before, self._caller = self._caller, threading.current_thread()
+        before = self._caller
+        self._caller = threading.current_thread()
         try:
             yield
         finally:
@@ -192,7 +194,8 @@ class ThreadTimers:
         if timeout is None or timeout > 0:
             return False
         if (now_s := self._clock.monotonic()) > self._polled_s:
-            self._polled_s, self._polls = now_s, 0
+            self._polled_s = now_s
+            self._polls = 0
         self._polls += 1
         return self._polls <= _MOST_POLLS
 

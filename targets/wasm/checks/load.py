@@ -76,7 +76,8 @@ def check(data: bytes, subject: ModuleLoader) -> None:
 
 
 def _require_contents(data: bytes, subject: ModuleLoader) -> None:
-    declared, reader = subject.declared, cast("ModuleReader", subject)
+    declared = subject.declared
+    reader = cast("ModuleReader", subject)
     for case in planted()[data]:
         if case.word in declared.exposes:
             contents.require_exposed(case, reader)
@@ -115,7 +116,8 @@ def is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     """Return whether a module asks for so little that no limit on sizes would reject it."""
     if 0 < declared.max_bytes < size_bytes:
         return False
-    memories, tables = valid.module.all_memories(), valid.module.all_tables()
+    memories = valid.module.all_memories()
+    tables = valid.module.all_tables()
     sizes = [(memory, MODEST_PAGES) for memory in memories]
     sizes += [(table.limits, MODEST_ELEMENTS) for table in tables]
     has_few_locals = all(sum(run[0] for run in body.locals) <= 100 for body in valid.module.bodies)
@@ -138,7 +140,8 @@ def broken_rule(data: bytes, expected: Checked | str | None, declared: Features)
 
 def _framing_error(data: bytes) -> str:
     """Return what is wrong with the IDs, sizes or order of the sections, or ""."""
-    reader, last = Reader(data, len(HEADER)), -1
+    reader = Reader(data, len(HEADER))
+    last = -1
     while reader.at < reader.end:
         try:
             id_ = reader.byte()

@@ -13,7 +13,9 @@ from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION, joined
 from fuzzfarm.targets.wasm.interface import ModuleLoader
 from fuzzfarm.targets.wasm.reference.decoder import sections
 
-CUSTOM, PADDED, EMPTY = "a custom section", "padded section sizes", "an empty section"
+CUSTOM = "a custom section"
+PADDED = "padded section sizes"
+EMPTY = "an empty section"
 NOTE: Final = b"\4note"
 """The name of the custom section that is added."""
 

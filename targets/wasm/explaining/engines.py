@@ -22,7 +22,8 @@ from fuzzfarm.targets.wasm.explaining.wasmtime_calls import WAYS
 from fuzzfarm.targets.wasm.interface import Refused
 from fuzzfarm.targets.wasm.reference.exports import REFUSED
 
-WASMTIME, PYWASM = "wasmtime", "pywasm"
+WASMTIME = "wasmtime"
+PYWASM = "pywasm"
 _CHECKS: Final = {
     "differential": differential.check,
     "embedding": embedding.check,
@@ -82,13 +83,13 @@ def _needs(found: Difference, facts: object) -> tuple[str, ...]:
 def _for_valid(data: bytes, engine: Any) -> Explanation:
     data = verdicts.smallest_rejected(data, engine)
     if engine.name == WASMTIME:
-        function, setting, call = "wasmtime.Module", wasmtime_calls.loading(data), WAYS["compile"]
+        function = "wasmtime.Module"
+        setting = wasmtime_calls.loading(data)
+        call = WAYS["compile"]
     else:
-        function, setting, call = (
-            "pywasm.ModuleDesc",
-            pywasm_calls.loading(data),
-            pywasm_calls.DECODE,
-        )
+        function = "pywasm.ModuleDesc"
+        setting = pywasm_calls.loading(data)
+        call = pywasm_calls.DECODE
     has_script = engine.name == WASMTIME or _has_current_api(engine)
     script = setting.script([call], [call]) if has_script else None
     return Explanation(
@@ -98,7 +99,9 @@ def _for_valid(data: bytes, engine: Any) -> Explanation:
 
 def _for_loading(failed: FailedCase, engine: Any) -> Explanation:
     """Explain the other failures of `load`, which only wasmtime can have."""
-    data, facts, expected = failed.data, failed.facts, "a module or WasmtimeError"
+    data = failed.data
+    facts = failed.facts
+    expected = "a module or WasmtimeError"
     if engine.name != WASMTIME:
         return Explanation(function="pywasm.ModuleDesc")
     if isinstance(facts, Rejects):
@@ -108,7 +111,8 @@ def _for_loading(failed: FailedCase, engine: Any) -> Explanation:
         expected = verdicts.rejection_of(data, facts.flaw)
     elif isinstance(facts, Agree):
         data = shrunk(data, lambda other: len(set(engine.verdicts(other).values())) > 1)
-        first, second = WAYS[facts.first], WAYS[facts.second]
+        first = WAYS[facts.first]
+        second = WAYS[facts.second]
         test = [f"assert accepts(lambda: {first}) == accepts(lambda: {second})"]
         script = wasmtime_calls.loading(data).script([first, second], test)
         expected = "the same verdict from both"

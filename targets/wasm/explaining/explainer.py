@@ -25,7 +25,8 @@ _USUAL: Final = Features(max_bytes=64 * 1024)
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify a module with the reference. One of a later proposal counts as malformed."""
-    found, violation = verdict(failed.data), failed.violation
+    found = verdict(failed.data)
+    violation = failed.violation
     input_class = InputClass.MALFORMED
     if isinstance(found, Checked):
         # The examples have large limits only to test the reading of numbers.

@@ -17,7 +17,8 @@ def described(data: bytes, flaw: str) -> str:
 
 
 def _culprit(data: bytes) -> Section | None:
-    sections, flaw = sections_of(data), _decoding_error(data)
+    sections = sections_of(data)
+    flaw = _decoding_error(data)
     if flaw:
         prefixes = ((one, data[: one.offset + len(one.data)]) for one in sections)
         return next((one for one, prefix in prefixes if _decoding_error(prefix) == flaw), None)

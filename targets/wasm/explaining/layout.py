@@ -14,7 +14,8 @@ NAMES: Final = (
     *("element", "code", "data", "data count", "tag"),
 )
 """The name of the section with each ID."""
-FUNCTIONS, CODE = NAMES.index("function"), NAMES.index("code")
+FUNCTIONS = NAMES.index("function")
+CODE = NAMES.index("code")
 WIDTH: Final = 64
 MOST_LINES: Final = 5
 
@@ -38,7 +39,8 @@ class Section(NamedTuple):
 
 def sections_of(data: bytes) -> list[Section]:
     """Return the sections, which join to everything after the header."""
-    reader, found = Reader(data, len(HEADER)), []
+    reader = Reader(data, len(HEADER))
+    found = []
     while (start := reader.at) < reader.end:
         try:
             reader.byte()

@@ -30,7 +30,8 @@ class LoaderCalls:
     """The writer of calls to one loader."""
 
     def __init__(self, loader: OwnLoader, spelling: Spelling) -> None:
-        self.loader, self.spelling = loader, spelling
+        self.loader = loader
+        self.spelling = spelling
 
     def setting(self, **modules: bytes) -> scripts.Setting:
         """Return the code that gives names to modules."""
@@ -80,7 +81,8 @@ class LoaderCalls:
     def _flag(self) -> str:
         """Return the expression for the part of `result` whose truth marks a rejection."""
         assert self.loader.refusal is not None, "the callers have checked that"
-        sample, position = self.loader.first_result, self.loader.refusal[0] - 1
+        sample = self.loader.first_result
+        position = self.loader.refusal[0] - 1
         if isinstance(sample, Mapping):  # its keys count as parts too
             position //= 2
         fields = [field for field, _ in result_paths.fields(sample)]

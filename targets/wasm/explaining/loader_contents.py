@@ -23,8 +23,10 @@ _LEAST_DISTINCTIVE: Final = 11
 
 def for_value(facts: Exposes, calls: LoaderCalls) -> Explanation:
     """Return the assertion on the field that holds such values, or else on the whole result."""
-    case, value = facts.case, facts.value
-    setting, call = calls.setting(module=case.data), calls.call("module")
+    case = facts.case
+    value = facts.value
+    setting = calls.setting(module=case.data)
+    call = calls.call("module")
     relatives = [*_exposed_relatives(case, calls)]
     if field := _field(case, value, relatives, calls):
         path, forms = field
@@ -108,7 +110,8 @@ def _forms(value: Value) -> list[Value]:
 
 def _occurs(facts: Exposes) -> str:
     """Return the condition that `values` has a value in any usual form."""
-    value, more = facts.value, f" > {facts.by_chance}" if facts.by_chance else ""
+    value = facts.value
+    more = f" > {facts.by_chance}" if facts.by_chance else ""
     total = "sum" if more else "any"
     if isinstance(value, str):
         term = literal(value.lower().replace(".", "").replace("_", ""))
@@ -127,7 +130,8 @@ def _occurs(facts: Exposes) -> str:
 
 def for_difference(facts: Distinguishes, calls: LoaderCalls) -> Explanation:
     """Return the comparison of the results for two modules."""
-    first, second = calls.call("module"), calls.call("other")
+    first = calls.call("module")
+    second = calls.call("other")
     has_equality = False
     with contextlib.suppress(Exception):  # a cycle in a result, or an `__eq__` that raises
         has_equality = bool(calls.loader.load(facts.case.data) == calls.loader.load(facts.other))

@@ -22,7 +22,9 @@ def loading(data: bytes, *statements: str) -> scripts.Setting:
 
 def script(found: Difference) -> scripts.Script | None:
     """Return the script for calls with numbers. Other steps need pywasm's internal classes."""
-    story, checked, owed = found.story, found.checked, found.outcomes[-1]
+    story = found.story
+    checked = found.checked
+    owed = found.outcomes[-1]
     types = "".join(letters for step in story.steps for letters in stories.types_of(step, checked))
     if (
         checked.module.imports

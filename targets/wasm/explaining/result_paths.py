@@ -34,7 +34,8 @@ def fields(value: object) -> Iterator[tuple[str, object]]:
 def leaves(result: object) -> dict[str, object]:
     """Return the scalars and the lengths in a result by their paths, the shortest first."""
     found: dict[str, object] = {}
-    waiting, seen = collections.deque([(RESULT, result)]), set[int]()
+    waiting = collections.deque([(RESULT, result)])
+    seen = set[int]()
     while waiting and len(found) + len(seen) < MOST_PATHS:
         path, value = waiting.popleft()
         if value is None or isinstance(value, int | float | str | bytes | bytearray):

@@ -22,7 +22,8 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation:
     results: list[object] = []
     same_failure.error_of(lambda: results.append(loader.load(SAMPLES[0])))
     calls = LoaderCalls(loader, Spelling.of(code, broken.calls))
-    setting, call = calls.setting(module=SAMPLES[0]), calls.call("module")
+    setting = calls.setting(module=SAMPLES[0])
+    call = calls.call("module")
     script = setting.script([call], [call])
     if results:  # the mark of an acceptance is unknown, so any other answer passes
         assertion = f"repr(result) != {literal(of_value(results[0]))}"

@@ -41,7 +41,9 @@ _INDEPENDENT: Final = ("customs", "exports", "data", "elements", "tables", "memo
 
 def shrunk(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
     """Return a smaller module for which `fails` holds. `fails` must judge its validity too."""
-    seen, work_bytes, before = {data}, 0, None
+    seen = {data}
+    work_bytes = 0
+    before = None
     while data != before:
         before = data
         for candidates in (_without_sections, _without_entries, _without_instructions):
@@ -140,7 +142,8 @@ def _without_index(module: Module, kind: int, index: int) -> Module:
         is_later = instruction[0] in _REFERRING[kind] and instruction[1] > index
         return (instruction[0], instruction[1] - 1) if is_later else instruction
 
-    replace, start = dataclasses.replace, module.start
+    replace = dataclasses.replace
+    start = module.start
     imports = [position for position, one in enumerate(module.imports) if one.kind == kind]
     own = index - len(imports)
     of_functions, of_globals = (own, -1) if kind == FUNCTION else (-1, own)

@@ -25,7 +25,9 @@ from fuzzfarm.targets.wasm.reference.validator import Checked
 
 MOST_PROGRAMS: Final = 3
 """The number of recorded instances that are examined, apart from the first."""
-START, CALL, DESCRIBED = "start", "call", "described"
+START = "start"
+CALL = "call"
+DESCRIBED = "described"
 _OF_INSTANCE: Final = ("memory", "value", "table_size")
 _METHODS: Final = (CALL, *_OF_INSTANCE, *(name for name in vars(Exports) if name[0] != "_"))
 
@@ -91,7 +93,8 @@ class _RecordingProgram:
     """An instance that records its steps."""
 
     def __init__(self, program: Any, steps: list[Step]) -> None:
-        self._program, self._steps = program, steps
+        self._program = program
+        self._steps = steps
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._program, name)

@@ -63,7 +63,10 @@ def loading(data: bytes) -> scripts.Setting:
 
 def script(found: Difference) -> scripts.Script:
     """Return the script whose last step has the wrong outcome."""
-    story, checked, step, owed = found.story, found.checked, found.step, found.outcomes[-1]
+    story = found.story
+    checked = found.checked
+    step = found.step
+    owed = found.outcomes[-1]
     hosts = [*_imports(checked)]
     instance = _INSTANCE.format("imports" if hosts else "[]")
     statements = [layout.assignment("module", story.data), *_store(story.budget)]

@@ -180,8 +180,10 @@ def _room(index: int) -> int:
 
 
 def _indexed(index: int) -> Iterator[tuple[str, bytes]]:
-    field, count = unsigned(index), _room(index)
-    types, tables = [VOID] * count, [TABLE] * count
+    field = unsigned(index)
+    count = _room(index)
+    types = [VOID] * count
+    tables = [TABLE] * count
     functions = functools.partial(program, b"", b"\0", count)
     yield "function-types", program(types=types, functions=[field])
     yield "import-types", module(types=types, imports=[IMPORT + b"\0" + field])

@@ -118,7 +118,8 @@ def _type(reader: Reader) -> Signature:
 
 
 def _import(reader: Reader) -> Import:
-    module, name = reader.name(), reader.name()
+    module = reader.name()
+    name = reader.name()
     kind = reader.byte()
     description: Any
     if kind == FUNCTION:
@@ -161,7 +162,9 @@ def _element(reader: Reader) -> Element:
     if flag > 7:
         raise Invalid("malformed flag of an element segment")
     mode = "active" if not flag & 1 else "declared" if flag & 2 else "passive"
-    table, offset, type_ = 0, None, "r"
+    table = 0
+    offset = None
+    type_ = "r"
     if mode == "active":
         table = reader.u32() if flag & 2 else 0
         offset = reader.constant()

@@ -42,7 +42,8 @@ class OwnLoader:
 
     def __init__(self, code: Code, wrap: Callable[[bytes], object]) -> None:
         self.declared = code.features(Features)
-        self.code, self.wrap = code, wrap
+        self.code = code
+        self.wrap = wrap
         self.refusal: tuple[int, bool] | None = None
         """The item of `_flags` that marks a rejection, if the loader does not raise an error."""
         self.first_result: object = None

@@ -65,7 +65,8 @@ def _passing(loader: OwnLoader, key: str, word: str, modules: Iterable[bytes]) -
     """Return the examples that confirm a word, or none if one of them refutes it."""
     trying = copy.copy(loader)
     trying.declared = features.declared(Features, {key: [word]})
-    name, found = f"{key}:{word}", []
+    name = f"{key}:{word}"
+    found = []
     for data in modules:
         with rules.watching() as use:
             try:

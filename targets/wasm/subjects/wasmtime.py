@@ -288,7 +288,8 @@ class _Program(HostSide):
 
         # Capturing `self` would create a cycle through the store that is never freed.
         calls = self.calls
-        store, stops = weakref.ref(self._store), self._stops
+        store = weakref.ref(self._store)
+        stops = self._stops
 
         def called(*values: Any) -> Any:
             given = [unboxed(x, value) for x, value in zip(wanted.params, values, strict=True)]

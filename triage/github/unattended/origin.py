@@ -51,7 +51,8 @@ def job_name(selection: str) -> str:
 
 def of_issue(body: str) -> CrashOrigin:
     """Return the origin of the crash that an issue describes."""
-    job, test = _JOB.search(body), _TEST.search(body)
+    job = _JOB.search(body)
+    test = _TEST.search(body)
     return CrashOrigin(
         _VERSION.sub("", job[1]) if job else "", test[1] if test else "", _LOCAL in body
     )
@@ -60,14 +61,16 @@ def of_issue(body: str) -> CrashOrigin:
 def of_crash(crash: Crash) -> CrashOrigin:
     """Return the origin of a stored crash, with the name that its code or test has now."""
     crash = subject_identity.followed(crash)
-    example, case = crash.example, crash.example.failure.case
+    example = crash.example
+    case = crash.example.failure.case
     test = current_name(case.test, case.meaning) if case and case.test else ""
     return CrashOrigin(job_name(example.replay_selection), test, is_local(example.source))
 
 
 def missing_part(origin: CrashOrigin, registry: Registry) -> str:
     """Return the test, file, function or target if the project certainly lacks it, or else ""."""
-    root, name = project_root(), origin.job.partition(" ")[0]
+    root = project_root()
+    name = origin.job.partition(" ")[0]
     if not origin.is_local or not any((root / marker).exists() for marker in ROOT_MARKERS):
         return ""
     if origin.test and node_ids.file_of_test(origin.test):

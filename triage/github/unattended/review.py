@@ -178,7 +178,8 @@ class IssueReview:
         if any(run.crashes & self._ids(name) for run in self._later_runs[:1]):
             return None  # it was found, but its input has a secret and was not uploaded
         # An issue records the job and the occurrences only for the crash that it describes.
-        is_described, job = name in self.thread.owners, self._origin.job
+        is_described = name in self.thread.owners
+        job = self._origin.job
         if self._is_filer:
             if self._passes(name):
                 return Obstacle.KEPT, job
@@ -214,7 +215,8 @@ class IssueReview:
             return Obstacle.ALLOWED, ""
         if stored.leave or not crash.is_open:
             return None
-        verdict_s, found_by = _last_verdict_s(crash), origin.of_crash(crash)
+        verdict_s = _last_verdict_s(crash)
+        found_by = origin.of_crash(crash)
         if max(self._failures_s) > verdict_s + DAY_S:
             return None  # another state directory replays it
         latest = self.evidence.runs[:1]

@@ -28,8 +28,11 @@ class Catalog:
     def __init__(
         self, rng: random.Random, words: Sequence[Value] = (), *, keeps_values: bool = True
     ) -> None:
-        self.rng, self.words, self.keeps_values = rng, words, keeps_values
-        self._values, self._known_words = Values(rng, words), len(words)
+        self.rng = rng
+        self.words = words
+        self.keeps_values = keeps_values
+        self._values = Values(rng, words)
+        self._known_words = len(words)
         # An entry keeps its strategy alive, so that no other object gets the same `id`.
         self._recent: dict[Hashable, tuple[Drawer, object]] = {}
         self._older: dict[Hashable, tuple[Drawer, object]] = {}
@@ -57,7 +60,8 @@ class Catalog:
 
     def _add(self, key: Hashable, entry: tuple[Drawer, object]) -> Drawer:
         if len(self._recent) >= GENERATION:
-            self._older, self._recent = self._recent, {}
+            self._older = self._recent
+            self._recent = {}
         self._recent[key] = entry
         return entry[0]
 

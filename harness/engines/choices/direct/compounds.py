@@ -26,7 +26,8 @@ class Compound(Drawer):
     """A drawer for a shape. Its parts are compiled when needed, as they may contain it again."""
 
     def __init__(self, shape: Any, catalog: Compiler) -> None:
-        self._shape, self._catalog = shape, catalog
+        self._shape = shape
+        self._catalog = catalog
 
     @functools.cached_property
     def _inner(self) -> Maker:
@@ -113,7 +114,8 @@ class LevelDrawer(OneOfDrawer):
     """
 
     def _index(self, draws: Draws, hint: Node | None) -> int:
-        count, branches = len(self._alternatives), draws.branches
+        count = len(self._alternatives)
+        branches = draws.branches
         if draws.script is not None or (count - 1) % branches:
             return super()._index(draws, hint)
         if hint is not None:
@@ -196,7 +198,8 @@ class CollectionDrawer(Compound):
 
     def build(self, draws: Draws, hint: Node | None, parts: list[Node]) -> tuple[Any, Any]:
         """Draw the items."""
-        shape, growth = self._shape, draws.growth
+        shape = self._shape
+        growth = draws.growth
         hints = hint.parts if hint else self._random_hints(draws)
         draws.growth = min(growth, 1.0)  # nested sizes would multiply
         if shape.keys or draws.script is not None:
@@ -217,7 +220,10 @@ class CollectionDrawer(Compound):
         return [None] * (shape.least + min(extra, max(draws.fuel, 0)))
 
     def _at_once(self, draws: Draws, hints: Sequence[Node | None], parts: list[Node]) -> list[Any]:
-        shape, item, tape, values = self._shape, self._inner, draws.tape, []
+        shape = self._shape
+        item = self._inner
+        tape = draws.tape
+        values = []
         if len(hints) > shape.most:
             hints = hints[: int(shape.most)]
         more = _MORE if shape.least != shape.most else b""
@@ -229,7 +235,9 @@ class CollectionDrawer(Compound):
     def _one_by_one(
         self, draws: Draws, hints: Sequence[Node | None], parts: list[Node]
     ) -> list[Any]:
-        shape, rejections, has_given_up = self._shape, 0, False
+        shape = self._shape
+        rejections = 0
+        has_given_up = False
         values: list[Any] = []
         seen: list[set[Any]] = [set() for _ in shape.keys]
         while True:
@@ -285,11 +293,16 @@ class RecursionDrawer(Compound):
     def build(self, draws: Draws, hint: Node | None, parts: list[Node]) -> tuple[Any, Any]:
         """Draw until a value has few enough leaves."""
         _, least, most, branches = self._shape
-        hint, fuel, outer = first_part(hint), draws.fuel, (draws.leaves, draws.branches)
-        start, effects = len(draws.tape), draws.effects
+        hint = first_part(hint)
+        fuel = draws.fuel
+        outer = (draws.leaves, draws.branches)
+        start = len(draws.tape)
+        effects = draws.effects
         allowed = min(fuel, int(draws.random() * 4 * most) + 4 * least)
         for attempt in range(_RECURSION_ATTEMPTS):
-            draws.leaves, draws.branches, draws.fuel = most, branches, allowed >> attempt
+            draws.leaves = most
+            draws.branches = branches
+            draws.fuel = allowed >> attempt
             try:
                 value = self._inner.draw(draws, None if attempt else hint, parts)
                 if 0 <= draws.leaves <= most - least:
@@ -335,7 +348,8 @@ class OpaqueDrawer(Compound):
         draws.effects += is_stateful
         draws.commit()
         outer = draws.hints, draws.drawn
-        draws.hints, draws.drawn = iter(hint.parts) if hint else NO_HINTS, parts
+        draws.hints = iter(hint.parts) if hint else NO_HINTS
+        draws.drawn = parts
         try:
             return None, draw(draws.data)
         finally:

@@ -58,7 +58,10 @@ class Drawer:
 
     def make(self, draws: Draws, hint: Node | None, nodes: list[Node]) -> Any:
         """Draw a value that is not ready."""
-        start, effects, depth, leaves = len(draws.tape), draws.effects, draws.depth, draws.leaves
+        start = len(draws.tape)
+        effects = draws.effects
+        depth = draws.depth
+        leaves = draws.leaves
         if depth > _DEEPEST:
             draws.reject()
         parts: list[Node] = []

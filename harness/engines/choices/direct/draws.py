@@ -54,8 +54,12 @@ class Draws:
     data: calls.DirectData
 
     def __init__(self, catalog: Compiler, rng: random.Random, style: Style) -> None:
-        self.catalog, self.rng, self.random = catalog, rng, rng.random
-        self.style, self.fuel, self.growth = style, style.fuel, style.growth
+        self.catalog = catalog
+        self.rng = rng
+        self.random = rng.random
+        self.style = style
+        self.fuel = style.fuel
+        self.growth = style.growth
         self.tape = bytearray()
         self.record: Callable[[bytearray], object] = len
         """Stores the tape where it survives a crash of the process."""

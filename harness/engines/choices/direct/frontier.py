@@ -174,7 +174,8 @@ class Frontier:
         if sample.has_passed != lead.latest.has_passed or not self._has(lead.feature, coverage):
             return
         if sample.size < lead.smallest.size:
-            lead.trims, self._shortened = min(lead.trims + 3, TRIMS), sample
+            lead.trims = min(lead.trims + 3, TRIMS)
+            self._shortened = sample
         if sample.size <= lead.smallest.size:
             lead.smallest = sample
         if self._rng.random() < ((lead.latest.size + 30) / (sample.size + 30)) ** 3:
@@ -209,11 +210,13 @@ class Frontier:
                     lead.latest = sample if lead.trims else lead.latest
 
     def _approach(self, sample: KeptCase, coverage: CaseCoverage) -> bool:
-        is_nearer, best = False, self._apart
+        is_nearer = False
+        best = self._apart
         for goal, distance in coverage.apart.items():
             if goal in best and distance >= best[goal]:
                 continue
-            best[goal], is_nearer = distance, True
+            best[goal] = distance
+            is_nearer = True
             self._picked.pop(FeatureKind.NEARNESS, None)
             if distance or type(goal) is str:
                 self._open(

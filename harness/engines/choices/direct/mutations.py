@@ -170,7 +170,8 @@ def _repeat(parts: Parts, _drawer: Maker, draws: Draws) -> None:
     varying = draws.pick(items) if draws.random() < 0.6 else None
     while varying is not None and varying.parts:
         varying = draws.pick(varying.parts)
-    step, copies = draws.pick((1, 1, -1, 0, 0)), []
+    step = draws.pick((1, 1, -1, 0, 0))
+    copies = []
     for number in range(1, 1 + min(draws.pick(_COPIES), 1 + 60 // len(items))):
         if varying is None:
             copies += items

@@ -71,7 +71,8 @@ class PrimitiveDrawer(Drawer):
 class BooleanDrawer(PrimitiveDrawer):
     """A drawer of flags, and of the choices that continue a collection."""
 
-    kind, value_type = "boolean", bool
+    kind = "boolean"
+    value_type = bool
 
     def fresh(self, draws: Draws) -> bool:
         """Return a random boolean."""
@@ -84,7 +85,8 @@ class BooleanDrawer(PrimitiveDrawer):
 class Float(PrimitiveDrawer):
     """A drawer of floating-point numbers."""
 
-    kind, value_type = "float", float
+    kind = "float"
+    value_type = float
 
     def fresh(self, draws: Draws) -> Any:
         """Return a random number, which is sometimes of an everyday size."""
@@ -99,11 +101,13 @@ class Float(PrimitiveDrawer):
 class IntegerDrawer(PrimitiveDrawer):
     """A drawer of integers."""
 
-    kind, value_type = "integer", int
+    kind = "integer"
+    value_type = int
 
     def __init__(self, constraints: Any) -> None:
         super().__init__(constraints)
-        least, most = constraints["min_value"], constraints["max_value"]
+        least = constraints["min_value"]
+        most = constraints["max_value"]
         self._least = -math.inf if least is None else least
         self._most = math.inf if most is None else most
         self._count: int = 0 if least is None or most is None else most - least + 1
@@ -117,7 +121,8 @@ class IntegerDrawer(PrimitiveDrawer):
         """Return a random integer. A swarm keeps to one way, such as ascending numbers."""
         if 0 < self._count <= _FEW:
             return self._least + draws.index(self, self._count, None)
-        way, earlier = draws.index(self, 8, None), draws.earlier.get(self)
+        way = draws.index(self, 8, None)
+        earlier = draws.earlier.get(self)
         if way == 0 and earlier:
             step = draws.local.setdefault((self, way), draws.pick(_STEPS))
             value = earlier[-1].choice + step
@@ -162,12 +167,14 @@ class Bytes(PrimitiveDrawer):
 
     def fresh(self, draws: Draws) -> Any:
         """Return a random string, which may consist of few characters or of the code's words."""
-        way, empty = draws.index(self, 6, None), self.value_type()
+        way = draws.index(self, 6, None)
+        empty = self.value_type()
         if way <= 1:
             return super().fresh(draws)
         if way == 2:
             return self.fitted(draws.catalog.values.with_words(empty), draws)
-        least, most = self.constraints["min_size"], self.constraints["max_size"]
+        least = self.constraints["min_size"]
+        most = self.constraints["max_size"]
         size = min(least + draws.count(min(5, (most - least) / 2) * draws.growth), most)
         if way > 3:
             return self._random_items(size, draws)
@@ -177,7 +184,8 @@ class Bytes(PrimitiveDrawer):
 
     def varied(self, node: Node, draws: Draws) -> Node | None:
         """Return a hint with a mutated string."""
-        text, chance = node.choice, draws.random()
+        text = node.choice
+        chance = draws.random()
         start = int(draws.random() * len(text))
         end = start + 1 + draws.count(2)
         if chance < 0.25:
@@ -198,7 +206,8 @@ class Bytes(PrimitiveDrawer):
 class Text(Bytes):
     """A drawer of text."""
 
-    kind, value_type = "string", str
+    kind = "string"
+    value_type = str
 
     def __init__(self, constraints: Any) -> None:
         super().__init__(constraints)

@@ -31,7 +31,8 @@ class DirectRunner:
 
     def __init__(self, catalog: Catalog) -> None:
         self.catalog = catalog
-        self._steps, self._blank = MachineDrawer(), calls.Blank(catalog.rng)
+        self._steps = MachineDrawer()
+        self._blank = calls.Blank(catalog.rng)
         self._case: Case | None = None
         self._machine: machines.Definition | None = None
 
@@ -48,7 +49,8 @@ class DirectRunner:
     def run(self, case: Case, draws: Draws, hint: Node | None = None) -> CaseResult:
         """Run a test case. Its failure is returned instead of being raised."""
         if case is not self._case:
-            self._case, self._machine = case, machines.definition_of(case.state)
+            self._case = case
+            self._machine = machines.definition_of(case.state)
 
         def body(state: Any) -> object:
             if self._machine is None:

@@ -67,7 +67,9 @@ class DirectSearch:
         """The type of the latest error that its replay did not raise."""
         self.is_blocked = False
         """Whether the test has had an error without a verdict, which must be counted each time."""
-        self._explorer, self._keep, self._rng = explorer, keep, catalog.rng
+        self._explorer = explorer
+        self._keep = keep
+        self._rng = catalog.rng
         self._failures = Failures()
         self._replays = self._rejected_replays = 0
         self._measures = self._is_replaying = False
@@ -221,7 +223,8 @@ class DirectSearch:
         return sample
 
     def _coverage(self, draws: Draws) -> CaseCoverage:
-        explorer, feedback = self._explorer, self._explorer.feedback
+        explorer = self._explorer
+        feedback = self._explorer.feedback
         others = explorer.features.of_direct(draws.data, draws.rules, with_state=self._measures)
         if explorer.sample:
             explorer.add_sample({*feedback.branches()})
@@ -256,7 +259,8 @@ class DirectSearch:
 
     def _replay(self, code: bytes, *, has_failed: bool) -> None:
         """Run a test case in Hypothesis, which reports its failure and measures its coverage."""
-        explorer, self._is_replaying = self._explorer, True
+        explorer = self._explorer
+        self._is_replaying = True
         choices: tuple[Any, ...] = choices_from_bytes(code) or ()
         if not has_failed:
             self._stored.add(hash(code))

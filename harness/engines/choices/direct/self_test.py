@@ -47,14 +47,16 @@ def run() -> None:
 
 
 def _compare(case: cases.Case, seen: list[object]) -> None:
-    runner, passed = DirectRunner(Catalog(random.Random(0))), 0
+    runner = DirectRunner(Catalog(random.Random(0)))
+    passed = 0
     case.own_process()
     with calls.batch(case.state):
         for _ in range(_ATTEMPTS):
             result = runner.run(case, runner.draws(Style(growth=2, reuse=0)))
             if isinstance(result.error, Exception):
                 raise result.error
-            direct, seen[:] = [*seen], []
+            direct = [*seen]
+            seen[:] = []
             if result.status is not Status.VALID:
                 continue
             data = ConjectureData.for_choices(choices_from_bytes(result.code) or ())

@@ -29,7 +29,8 @@ class MachineDrawer(Drawer):
     is_sequence = True
 
     def __init__(self) -> None:
-        self._start, self._step = Drawer(), StepDrawer()
+        self._start = Drawer()
+        self._step = StepDrawer()
         self._class: type | None = None
         self._rules: list[machines.MachineRule] = []
         self._arguments: list[list[tuple[str, Maker]]] = []
@@ -37,11 +38,13 @@ class MachineDrawer(Drawer):
 
     def run(self, definition: machines.Definition, draws: Draws) -> None:
         """Run a test case."""
-        start_hint, steps_hint = next(draws.hints, None), next(draws.hints, None)
+        start_hint = next(draws.hints, None)
+        steps_hint = next(draws.hints, None)
         start: list[Node] = []
         steps: list[Node] = []
         draws.drawn += [Node(self._start, None, start), Node(self, None, steps)]
-        draws.hints, draws.drawn = iter(start_hint.parts) if start_hint else NO_HINTS, start
+        draws.hints = iter(start_hint.parts) if start_hint else NO_HINTS
+        draws.drawn = start
         machine = machines.start(definition, draws.data)
         try:
             if type(machine) is not self._class:
@@ -51,7 +54,8 @@ class MachineDrawer(Drawer):
             draws.tape += machines.STOP
             draws.commit()
         finally:
-            draws.hints, draws.drawn = NO_HINTS, []
+            draws.hints = NO_HINTS
+            draws.drawn = []
             ran = {step.choice for step in steps}
             draws.rules = {self._rules[index].function.__name__ for index in ran}
             machine.teardown()
@@ -60,7 +64,8 @@ class MachineDrawer(Drawer):
         rules = machines.rules_in_order(machine)
         if self._class is not None and rules != self._rules:
             self._step = StepDrawer()  # the ready steps have the arguments of other rules
-        self._class, self._rules = type(machine), rules
+        self._class = type(machine)
+        self._rules = rules
         self._initializers.clear()
         self._arguments = [
             [(name, draws.catalog.drawer(strategy)) for name, strategy in rule.strategies.items()]
@@ -91,8 +96,11 @@ class MachineDrawer(Drawer):
         done: int,
     ) -> None:
         invariants = machines.invariants_of(machine, definition.settings)
-        least, most = definition.least_steps - done, definition.most_steps - done
-        tape, rules, opening = draws.tape, self._rules, machines.GO_ON + machines.ENABLE_ALL
+        least = definition.least_steps - done
+        most = definition.most_steps - done
+        tape = draws.tape
+        rules = self._rules
+        opening = machines.GO_ON + machines.ENABLE_ALL
         for hint in _hints(draws, planned, steps, least, most):
             mark = len(tape)
             if draws.script is not None:
@@ -108,7 +116,8 @@ class MachineDrawer(Drawer):
                 if not _select(rules[index], machine, draws):
                     del tape[mark:]
                     continue
-            opening, rule = machines.GO_ON, rules[index]
+            opening = machines.GO_ON
+            rule = rules[index]
             arguments = self._draw_arguments(index, machine, draws, hint, steps)
             later = draws.drawn = []
             draws.commit()
@@ -123,7 +132,8 @@ class MachineDrawer(Drawer):
                     steps[-1] = steps[-1].with_parts([*steps[-1].parts, *later])
 
     def _random_rule(self, machine: Any, draws: Draws) -> int:
-        rules, draws.fuel = self._rules, 1
+        rules = self._rules
+        draws.fuel = 1
         if draws.random() < _NEW_PHASE:
             draws.local.pop(self, None)
         for _ in range(_ATTEMPTS):
@@ -144,7 +154,9 @@ class MachineDrawer(Drawer):
             steps.append(hint)
             return hint.value
         hints = draws.hints = iter(hint.parts) if hint else NO_HINTS
-        start, arguments, is_ready = len(draws.tape), {}, True
+        start = len(draws.tape)
+        arguments = {}
+        is_ready = True
         parts: list[Node] = []
         draws.fuel = draws.style.fuel
         for name, drawer in self._arguments[index]:

@@ -74,7 +74,9 @@ class FailureExamples:
     ) -> None:
         self.attempts = 0
         """The number of calls of `work`."""
-        self._fingerprint, self._tools, self._study = fingerprint, tools, study
+        self._fingerprint = fingerprint
+        self._tools = tools
+        self._study = study
         self._shrinking: Choices | None = first
         self._attempt_s = tools.first_s
         self._examples: list[_Example] = []
@@ -123,13 +125,15 @@ class FailureExamples:
         return any(example.common <= branches for example in self._examples)
 
     def _shrink(self, start: Choices) -> None:
-        tools, study = self._tools, self._study
+        tools = self._tools
+        study = self._study
         passing = collections.deque[Choices](maxlen=5)
         is_over = tools.deadline(self._attempt_s)
         shrunk = shrink(tools.explorer, start, self._is_wanted, is_over, tools.form, passing.append)
         is_final = shrunk is None or not is_over() or self._attempt_s >= SHRINK_S
         if is_final or shrunk is None:
-            self._shrinking, self._attempt_s = None, tools.first_s
+            self._shrinking = None
+            self._attempt_s = tools.first_s
             self._shrunk += 1
         else:
             self._shrinking, self._attempt_s = shrunk.choices, 2 * self._attempt_s
@@ -190,7 +194,8 @@ class FailureExamples:
     def _vary(self, study: Study, example: _Example) -> None:
         is_over = self._tools.deadline(STUDY_S)
         variants = study.variants_of(example.nodes, self._fingerprint, is_over)
-        example.path, example.is_varied = Path(example.path.steps, variants), True
+        example.path = Path(example.path.steps, variants)
+        example.is_varied = True
 
     def _add(self, study: Study, example: _Example) -> None:
         """Keep an example, and report it unless it only takes another way to a known cause."""
@@ -214,7 +219,9 @@ class FailureExamples:
 
     def _improve(self, example: _Example) -> None:
         """Replace an example with its smaller test case, shrunk along the same branches."""
-        tools, smaller, example.smaller = self._tools, example.smaller, None
+        tools = self._tools
+        smaller = example.smaller
+        example.smaller = None
         if smaller is None or example.reported is None:
             return
 

@@ -47,7 +47,9 @@ class Study:
     ) -> None:
         """Create a study. `on_failure` returns the fingerprint of a failure."""
         self.passing = Passing()
-        self._explorer, self._tracer, self._on_failure = explorer, tracer, on_failure
+        self._explorer = explorer
+        self._tracer = tracer
+        self._on_failure = on_failure
         self._passed: set[Choices] = set()
         self._rng = random.Random(0)
         self._values = Values(self._rng, ())
@@ -55,7 +57,8 @@ class Study:
     @stopwatch.doing(Activity.TRACING)
     def trace(self, choices: Choices) -> TracedCase:
         """Run a test case under the tracer, and count its jumps if it passes."""
-        data, statuses = ConjectureData.for_choices(choices), []
+        data = ConjectureData.for_choices(choices)
+        statuses = []
         steps, error = self._tracer.run(lambda: statuses.append(self._explorer.execute(data)))
         steps = with_lines(steps)
         has_passed = statuses == [Status.VALID]

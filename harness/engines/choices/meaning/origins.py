@@ -57,7 +57,8 @@ class Origins:
 
     def draw(self, data: Any, strategy: Any, usual: Callable[[], Any]) -> Any:
         """Make a draw, and observe the functions that its strategy calls."""
-        start, inner = inspection.count_choices(data), inspection.without_lazy_wrappers(strategy)
+        start = inspection.count_choices(data)
+        inner = inspection.without_lazy_wrappers(strategy)
         value = self.observe(usual, is_wanted=inspection.calls_functions(inner))
         if type(value) not in digests.SCALARS:
             self._recipes[id(value)] = (value, strategy, inspection.choices_since(data, start))
@@ -108,7 +109,8 @@ class Origins:
             if id(part) in self._used or is_borrowed or (is_drawn and source.is_guess):
                 source = Expression()
             self._used[id(part)] = part
-        state, recipe = digest(source.text), ""
+        state = digest(source.text)
+        recipe = ""
         if id(value) not in self.variables:
             state = Digester().of(value)
         if source.is_guess or not source.text:
@@ -159,7 +161,9 @@ class Origins:
 
     def _begin_call(self, frame: types.FrameType, module: str) -> None:
         """Write the arguments of a call before it can change them. Unusual calls raise errors."""
-        code, values, instance = frame.f_code, frame.f_locals, None
+        code = frame.f_code
+        values = frame.f_locals
+        instance = None
         if code.co_name == "__init__":
             instance = values[code.co_varnames[0]]
             function: Any = type(instance)
@@ -179,7 +183,8 @@ class Origins:
         for name, parameter in signature.parameters.items():
             if is_positional or values[name] is not parameter.default:
                 bound.arguments[name] = values[name]
-        arguments, named = bound.args, bound.kwargs
+        arguments = bound.args
+        named = bound.kwargs
         has_own_new = inspect.isfunction(getattr(function, "__new__", None))
         if len(arguments) > 1 and not (is_positional or has_own_new):
             # Keywords still give the same object after the parameters have been reordered.

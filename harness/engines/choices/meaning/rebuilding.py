@@ -28,7 +28,8 @@ class Supplier:
     """The stored steps that one test case has still to make."""
 
     def __init__(self, meaning: Meaning, origins: Origins, *, is_strict: bool) -> None:
-        self._origins, self._is_strict = origins, is_strict
+        self._origins = origins
+        self._is_strict = is_strict
         self._steps = collections.deque(meaning.steps)
         self._step = Step()
         self._draws: list[Value] = []
@@ -90,7 +91,8 @@ class Supplier:
             report_change("it no longer draws all stored values")
         self._variables.update(zip(self._step.results, results, strict=False))
         self._missing.update(self._step.results[len(results) :])
-        self._step, self._draws = Step(), []
+        self._step = Step()
+        self._draws = []
 
     def choose_rule(self, machine: Any, step_of: Callable[[Any], Step]) -> bool:
         """Find the rule for the next stored step, and return whether there is one."""

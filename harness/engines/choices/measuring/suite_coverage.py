@@ -47,8 +47,10 @@ def main(arguments: list[str]) -> int:
     """Observe the suite, and answer once all of its tests have run."""
     limits.die_with_parent()
     limits.no_core_file()
-    spec, path = read(pathlib.Path(arguments[0])), pathlib.Path(arguments[1])
-    folder, log = pathlib.Path(spec.folder), suite_log.Writer(path)
+    spec = read(pathlib.Path(arguments[0]))
+    path = pathlib.Path(arguments[1])
+    folder = pathlib.Path(spec.folder)
+    log = suite_log.Writer(path)
     earlier = suite_log.read(path)
     tracer = LibraryTracer(log, _may_be_library)
     confinement.begin_loading(spec)
@@ -125,7 +127,9 @@ class _Tests:
         self._suite: TestSuite = loaded.adapter
         self._replays = cast("Replays", loaded.case)
         self._limit_s = 3 * loaded.check.timeout_s
-        self._tracer, self._log, self._earlier = tracer, log, earlier
+        self._tracer = tracer
+        self._log = log
+        self._earlier = earlier
         self._begun = {*earlier[SuiteEvent.STEP], *earlier[SuiteEvent.INPUT]}
         self._inputs: dict[tuple[str | None, str], list[tuple[int, bytes, float]]] = {}
         """The index, choices and time limit of the stored test cases, by test and label."""

@@ -110,19 +110,25 @@ class Tested:
             if skipped and self.executions >= SKIPS and not self.has_tested:
                 self._leave_out(f"skipped: {skipped}")
         elif ended.reason:
-            self.note, self.meant, self.over = ended.reason, ended.meant, True
+            self.note = ended.reason
+            self.meant = ended.meant
+            self.over = True
         elif ended.error is not None:
             if self.turns > 1:  # the first time, it may have been an explicit example
-                self.note, self.over = "the test fails before its first test case", True
+                self.note = "the test fails before its first test case"
+                self.over = True
         elif ended.calls is not None and ended.calls.in_thread:
             self._leave_out("not fuzzed, because its @given function runs in another thread")
         elif self.inner is not None and not self.inner.labels:
             self._leave_out("not fuzzed, because the test called no @given function")
         else:
-            self.note, self.over = "Hypothesis ran no test cases for this test", True
+            self.note = "Hypothesis ran no test cases for this test"
+            self.over = True
 
     def _leave_out(self, note: str) -> None:
-        self.note, self.meant, self.over = note, True, True
+        self.note = note
+        self.meant = True
+        self.over = True
 
     def message(self) -> Test:
         """Return the test's state for the supervisor."""

@@ -69,7 +69,9 @@ class Schedule:
     ) -> None:
         self._quotas = quotas
         self._first_round_s = min(FIRST_ROUND_S, FIRST_ROUND_SHARE * share_s)
-        self._tests, self._budget, self._executions = tests, budget, executions
+        self._tests = tests
+        self._budget = budget
+        self._executions = executions
         self._spent_s = dict.fromkeys(Purpose, 0.0)
         self._idle = collections.Counter[str]()
 
@@ -102,7 +104,8 @@ class Schedule:
 
     def seconds(self, planned: Slice) -> float:
         """Return the length of a slice, which leaves time and executions for the other tests."""
-        test, count = planned.test, len(self._tests)
+        test = planned.test
+        count = len(self._tests)
         if planned.purpose is Purpose.START:
             limit_s = max(self._first_round_s / count, SHORTEST_S * 2.0 ** min(test.turns, 10))
         else:

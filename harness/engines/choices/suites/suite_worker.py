@@ -73,10 +73,14 @@ class SuiteEngine:
     """The state of a worker that runs the searches of all tests in a suite."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
         if loaded.suite is None:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
-        self._spec, self._channel, self._loaded = spec, channel, loaded
+        self._spec = spec
+        self._channel = channel
+        self._loaded = loaded
         self._suite: TestSuite = loaded.suite
         self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         self._rng = random.Random(spec.seed)
@@ -127,7 +131,8 @@ class SuiteEngine:
         )
 
     def _new_schedule(self) -> Schedule:
-        spec, share_s = self._spec, math.inf
+        spec = self._spec
+        share_s = math.inf
         if spec.test_files and not self._is_counted:
             share_s = spec.budget_s / len(spec.test_files)
         return Schedule(
@@ -221,8 +226,11 @@ class SuiteEngine:
         return self._around.executions / COUNTED_PER_S if self._is_counted else now_s()
 
     def _run_slice(self, planned: Slice) -> None:
-        test, limit_s = planned.test, self._schedule.seconds(planned)
-        features, began_s, real_s = test.features, self._now_s(), now_s()
+        test = planned.test
+        limit_s = self._schedule.seconds(planned)
+        features = test.features
+        began_s = self._now_s()
+        real_s = now_s()
         explored = has_worked = False
 
         def explore(label: str, case: SuiteCase) -> None:
@@ -289,7 +297,8 @@ class SuiteEngine:
             if waiting := search.unfinished():
                 min(waiting, key=lambda examples: examples.attempts).work()
             return bool(waiting)
-        strategies, is_start = test.strategies[label], planned.purpose is not Purpose.SEARCH
+        strategies = test.strategies[label]
+        is_start = planned.purpose is not Purpose.SEARCH
         has_work = strategies.is_starting or not is_start
         until_s = self._now_s() + limit_s / len(test.searches)
 
@@ -338,7 +347,8 @@ class SuiteEngine:
 
     def _begin(self, test: Tested, label: str, case: SuiteCase) -> None:
         """Create the search of a call, and replay its open crashes and its example database."""
-        name, database = stored(test.name, b"", label), ExampleDatabase(case.state)
+        name = stored(test.name, b"", label)
+        database = ExampleDatabase(case.state)
         search = test.searches[label] = CaseSearch(
             case, self._around, self._rng, name, lambda choices: name + choices, database.save
         )

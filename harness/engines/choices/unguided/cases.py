@@ -60,7 +60,8 @@ class Database(ExampleDatabase):
         super().__init__()
         self.key: bytes | None = None
         """The test's key. Hypothesis uses further keys for test cases that are not the best."""
-        self._on_save, self._values = on_save, list(values)
+        self._on_save = on_save
+        self._values = list(values)
 
     def fetch(self, key: bytes) -> Iterable[bytes]:
         """Return the values if this is the test's key, which is the first that is asked for."""
@@ -121,7 +122,8 @@ def value_of(stored: bytes) -> bytes | Seeded | None:
 
     Raise MissingError if the installed Hypothesis cannot replay it.
     """
-    bound, installed = bound_of(stored), guidance.version()
+    bound = bound_of(stored)
+    installed = guidance.version()
     if bound is None and has_usual_format():
         return None if choices_from_bytes(stored) is None else stored
     if bound is None or bound.version != installed:
@@ -186,7 +188,10 @@ class _Replay:
     """One replay, which runs test cases up to the wanted one and then stops Hypothesis."""
 
     def __init__(self, call: GivenCall, body: Body, position: int, emit: Emit | None) -> None:
-        self._call, self._body, self._position, self._emit = call, body, position, emit
+        self._call = call
+        self._body = body
+        self._position = position
+        self._emit = emit
         self.count = 0
         self.shows_arguments = True
         self.has_ended = False
@@ -220,7 +225,8 @@ class _Replay:
         finally:
             self._is_inside = False
         if self.count == self._position:
-            self.error, self.has_ended = error, True
+            self.error = error
+            self.has_ended = True
             raise StopEngine
 
 

@@ -54,8 +54,12 @@ class WorkerState:
     """The counters, limits and reports that all tests of a worker share."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
-        self.spec, self.channel, self.loaded = spec, channel, loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
+        self.spec = spec
+        self.channel = channel
+        self.loaded = loaded
         folder = context.folder
         self.recorder = context.recorder()
         self.rng = random.Random(spec.seed)
@@ -149,7 +153,9 @@ class UnguidedSearch:
         *,
         takes_bytes: bool = False,
     ) -> None:
-        self.process, self.name, self.takes_bytes = process, name, takes_bytes
+        self.process = process
+        self.name = name
+        self.takes_bytes = takes_bytes
         self.body = Body(process.loaded.detectors, patches)
         self.executions = 0
         self.has_tested = False
@@ -167,7 +173,8 @@ class UnguidedSearch:
 
     def keep_shrunk(self, found: FoundFailure) -> None:
         """Report the result of shrinking, which may be simpler without having fewer bytes."""
-        recorder, first = self.process.recorder, self.inputs.get(found.fingerprint, found.data)
+        recorder = self.process.recorder
+        first = self.inputs.get(found.fingerprint, found.data)
         self.keep(found)
         if first != found.data and recorder.latest and not self.takes_bytes:
             # A cause marks a test case as shrunk. Without guidance, it has no suspected lines.
@@ -215,7 +222,10 @@ class _Round:
     def __init__(
         self, search: UnguidedSearch, call: GivenCall, max_examples: int, keeps: bool
     ) -> None:
-        self._search, self._process, self._call, self._keeps = search, search.process, call, keeps
+        self._search = search
+        self._process = search.process
+        self._call = call
+        self._keeps = keeps
         self._position = Seeded(self._process.rng.getrandbits(32), max_examples, 0)
         self._end_s = self._process.clock_s() + ROUND_S
         self._is_first = bool(search.name) and not search.has_tested
@@ -262,7 +272,8 @@ class _Round:
         return self._best
 
     def _execute(self, /, *arguments: Any, **named: Any) -> None:
-        search, process = self._search, self._process
+        search = self._search
+        process = self._process
         self._latest = None
         if self._is_over():
             self._is_stopped = True
@@ -287,7 +298,8 @@ class _Round:
             process.recorder.offer(error, lambda: data)
         fingerprint = process.recorder.fingerprint_of(error)
         if self._fingerprint is None and fingerprint not in search.inputs:
-            self._fingerprint, self._end_s = fingerprint, process.clock_s() + SHRINK_S
+            self._fingerprint = fingerprint
+            self._end_s = process.clock_s() + SHRINK_S
         if fingerprint == self._fingerprint:
             self._latest = error
             raise cases.FailedError
@@ -310,7 +322,8 @@ class _Round:
         if self._is_stopped:  # Hypothesis also saves the test case that was interrupted
             return
         self._saved = value
-        error, self._latest = self._latest, None
+        error = self._latest
+        self._latest = None
         if error is not None:
             is_first = self._best is None
             found = self._adopt(error, value)
@@ -328,7 +341,8 @@ class _Round:
         """Save the failure in the test's own database, where plain pytest finds it."""
         if os.environ.get(NO_DATABASE):
             return
-        own, key = self._call.settings, self._database.key
+        own = self._call.settings
+        key = self._database.key
         if own is not None and own.database is not None and key is not None:
             with contextlib.suppress(OSError):
                 own.database.save(key, self._best_value)

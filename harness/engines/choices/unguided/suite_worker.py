@@ -74,7 +74,9 @@ class _Tested:
         )
 
     def end(self, note: str, *, meant: bool) -> None:
-        self.note, self.meant, self.over = note, meant, True
+        self.note = note
+        self.meant = meant
+        self.over = True
 
     def review(self, ended: Ended, *, is_plain: bool) -> None:
         """Decide after a time slice whether the test gets another."""
@@ -115,8 +117,11 @@ class SuiteWorker:
     """The state of a worker that runs rounds of all tests. It never changes the corpus."""
 
     def __init__(self, context: WorkerContext, suite: TestSuite) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
-        self._suite, self._channel = suite, channel
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
+        self._suite = suite
+        self._channel = channel
         self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         deaths = suite_order.deaths(context.folder)
         self._process = rounds.WorkerState(context)
@@ -138,7 +143,8 @@ class SuiteWorker:
         self._sort(item.data for item in self._shelf.everything_due())
         for test in self._tests.values():
             self._report(test)
-        last, chosen = None, self._next(None)
+        last = None
+        chosen = self._next(None)
         while chosen is not None and not process.is_stopping:
             after = self._next(chosen)
             if self._quotas is not None:
@@ -148,7 +154,8 @@ class SuiteWorker:
             else:
                 self._run_slice(chosen, after.name if after else None)
             self._sort(item.data for item in self._shelf.portion())
-            last, chosen = chosen, self._next(None) if after is None or after.over else after
+            last = chosen
+            chosen = self._next(None) if after is None or after.over else after
         ended = self._suite.close()
         if last is not None:
             self._keep(last, ended)
@@ -193,7 +200,8 @@ class SuiteWorker:
         return min(waiting, key=lambda it: it.turns if is_counted else it.active_s, default=now)
 
     def _run_quota(self, test: _Tested, after: str | None, quotas: Quotas) -> None:
-        process, before = self._process, self._process.executions
+        process = self._process
+        before = self._process.executions
         process.limit = before + quotas.left[test.name]
         quotas.begin_slice(test.name)
         self._run_slice(test, after)
@@ -201,7 +209,8 @@ class SuiteWorker:
         test.over = test.over or quotas.left[test.name] <= 0
 
     def _run_slice(self, test: _Tested, after: str | None) -> None:
-        began_s, is_plain = now_s(), self._suite.is_plain(test.name)
+        began_s = now_s()
+        is_plain = self._suite.is_plain(test.name)
         held: tuple[str, rounds.FoundFailure] | None = None
 
         def body(call: Call) -> None:
@@ -269,7 +278,8 @@ class SuiteWorker:
             test.searches[call.label] = rounds.UnguidedSearch(
                 self._process, name, self._suite.patches
             )
-        search, waiting = test.searches[call.label], test.waiting.get(call.label, [])
+        search = test.searches[call.label]
+        waiting = test.waiting.get(call.label, [])
         size = min(rounds.MIN_EXAMPLES << min(test.turns, MOST_DOUBLINGS), rounds.MAX_EXAMPLES)
         try:
             given = given_call(call)

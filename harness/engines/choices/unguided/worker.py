@@ -80,7 +80,9 @@ class CheckWorker:
     """The state of a worker that runs rounds of one check. It never changes the corpus."""
 
     def __init__(self, context: WorkerContext) -> None:
-        spec, channel, loaded = context.spec, context.channel, context.loaded
+        spec = context.spec
+        channel = context.channel
+        loaded = context.loaded
         self._call = _call_of(spec, loaded)
         self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         self._process = rounds.WorkerState(context)
@@ -88,7 +90,8 @@ class CheckWorker:
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done."""
-        process, search = self._process, self._search
+        process = self._process
+        search = self._search
         signal.signal(signal.SIGTERM, self._leave)
         process.begin()
         self._replay(self._shelf.begin())

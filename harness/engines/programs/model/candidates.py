@@ -186,7 +186,8 @@ def _round_trips(
     writers = [*members, *(function for function in functions if _takes(function, kind))]
     has_equality = any("__eq__" in vars(base) for base in kind.__mro__[:-1])
     for writer in writers:
-        attribute, member = _attribute(writer), writer.member
+        attribute = _attribute(writer)
+        member = writer.member
         if member.kind == SET or attribute == "__iter__":
             continue
         is_meant = bool(_WRITER.search(attribute))
@@ -252,7 +253,8 @@ def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Possib
     for known in members:
         if known.member.kind != METHOD or known.member.owner is not kind:
             continue
-        attribute, name = _attribute(known), known.member.name
+        attribute = _attribute(known)
+        name = known.member.name
         if attribute in (*_SYMMETRIC, "__add__", "__mul__"):
             is_meant = attribute in _SYMMETRIC and model is not dict
             yield PossibleProperty(Property(properties.COMMUTATIVITY, name), known, is_meant)

@@ -38,11 +38,16 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 
 EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
-WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
+WAITS = "waits or sleeps"
+GLOBAL = "changes global state"
+SKIPPED = "skipped by the settings"
 COMMAND: Final = "belongs to a command-line interface"
 MIXIN: Final = "works only in combination with another class"
-MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
-MOST_STAND_IN_MAKERS, MOST_RECORDED_ITEMS = 12, 40
+MOST_SAMPLES = 60
+MOST_MAKERS = 120
+LONGEST_MAKER = 14
+MOST_STAND_IN_MAKERS = 12
+MOST_RECORDED_ITEMS = 40
 _NOT_CALLABLE: Final = re.compile(r"'(\w+)' object is not callable")
 _TYPE_OF_TAG: Final[dict[str, type]] = {
     BYTES: bytes,
@@ -121,7 +126,9 @@ class Knowledge:
     """All callables that programs use. `targets` are those whose failures count."""
 
     def __init__(self, calls: Calls, rng: random.Random) -> None:
-        self.api, self._calls, self._rng = calls.api, calls, rng
+        self.api = calls.api
+        self._calls = calls
+        self._rng = rng
         self._resolve = calls.runner.builder.resolve
         self._callables: dict[str, KnownCallable] = {}
         self._records: dict[Hashable, list[KnownCallable]] = collections.defaultdict(list)
@@ -365,9 +372,11 @@ class Knowledge:
             ]
             for path, value, site in found:
                 yield Place(path, value, self.kind_of(value, sample.kinds), site)
-                base, items = path, value
+                base = path
+                items = value
                 if is_wrapper(value):
-                    base, items = (*path, len(value) - 1), value[-1]
+                    base = (*path, len(value) - 1)
+                    items = value[-1]
                 if is_container(items):
                     for at in range(1, len(items)):
                         found.append(((*base, at), items[at], site.inner(items, at)))
@@ -398,8 +407,10 @@ class Knowledge:
 
     def notice(self, sample: KnownProgram, *, is_generated: bool = False) -> None:
         """Learn which types a program that has returned takes and makes."""
-        steps, last = sample.program.steps, len(sample.program.steps) - 1
-        step, result = steps[last], sample.kinds[last]
+        steps = sample.program.steps
+        last = len(sample.program.steps) - 1
+        step = steps[last]
+        result = sample.kinds[last]
         known = self.of(step)
         known.returns[result] += 1
         for path, _, kind, site in self.places(sample, last):
@@ -440,7 +451,8 @@ class Knowledge:
 
     def _notice_function(self, program: Program) -> None:
         """Learn the parameters of the function that a program has just returned."""
-        runner, maker = self._calls.runner, program.steps[-1].name
+        runner = self._calls.runner
+        maker = program.steps[-1].name
         name = f"{maker}()"
         if runner.program is not program or maker in self.decorators or uses_stand_in(program):
             return

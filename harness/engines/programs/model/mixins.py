@@ -57,7 +57,8 @@ def _unusable(constructor: Member, api: Api) -> Iterator[str]:
 
 
 def _is_mixin(kind: type, api: Api) -> bool:
-    subclasses, bases = _subclasses(kind, api), kind.__mro__[:-1]
+    subclasses = _subclasses(kind, api)
+    bases = kind.__mro__[:-1]
     summary = str(kind.__doc__).strip().partition("\n")[0]
     is_declared = bool(_MIXIN.search(f"{kind.__name__} {summary}"))
     has_constructor = any({"__init__", "__new__"} & vars(base).keys() for base in bases)
@@ -85,7 +86,9 @@ def _supplies(subclass: type, names: set[str], api: Api) -> bool:
 
 def _missing(kind: type, api: Api) -> set[str]:
     """Return the attributes that the package's methods of a class use, and that it lacks."""
-    read, present, missing = set[str](), set[str](), set[str]()
+    read = set[str]()
+    present = set[str]()
+    missing = set[str]()
     for base in reversed(kind.__mro__):
         uses = _uses(base)
         if api.is_own(base):

@@ -36,12 +36,14 @@ class Signature:
         try:
             declared = [*signatures.signature(function).parameters.values()]
         except (TypeError, ValueError):  # a function in C may have no signature
-            declared, self.is_hidden = [], True
+            declared = []
+            self.is_hidden = True
         if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:
             del declared[0]
         if not declared:
             return
-        namespace, text = namespace_of(function), _documentation(function)
+        namespace = namespace_of(function)
+        text = _documentation(function)
         for index, parameter in enumerate(declared):
             if parameter.kind is not parameter.VAR_KEYWORD:
                 self._add(parameter, _site(parameter, namespace, text, is_main=index == 0))

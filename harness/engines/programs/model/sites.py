@@ -34,7 +34,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 from fuzzfarm.targets.support import signatures
 
 EMPTY: Final = inspect.Parameter.empty
-ITEM, KEY, VALUE = "item", "key", "value"
+ITEM = "item"
+KEY = "key"
+VALUE = "value"
 ITERATOR: Final = "builtins:iter"
 MOST_VALUES: Final = 48
 LARGE: Final = 10_000
@@ -279,7 +281,8 @@ def fields_of(hint: Any) -> dict[str, Any]:
 
 def _inner(hint: Any, role: object) -> list[Any]:
     """Return the hints that a container's hint gives to the elements with a role."""
-    base, given = typing.get_origin(hint) or hint, typing.get_args(hint)
+    base = typing.get_origin(hint) or hint
+    given = typing.get_args(hint)
     name, key = role if isinstance(role, tuple) else (role, None)
     if hasattr(hint, "__required_keys__"):
         if name == KEY:
@@ -307,7 +310,8 @@ def has_own_test(kind: object) -> bool:
 
 
 def _allows(hint: Any, kind: type, value: Value) -> bool:
-    base, given = typing.get_origin(hint) or hint, typing.get_args(hint)
+    base = typing.get_origin(hint) or hint
+    given = typing.get_args(hint)
     if base is typing.Literal:
         return any(type(choice) is kind and choice == value for choice in given)
     if hasattr(hint, "__required_keys__"):

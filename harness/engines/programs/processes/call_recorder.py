@@ -47,7 +47,8 @@ class _Task:
 
     def __init__(self, spec: Spec, task: dict[str, Any]) -> None:
         self._subject = subject = check_and_subject(spec)[1]
-        self._settings, self._task = FunctionSettings.of_subject(subject), task
+        self._settings = FunctionSettings.of_subject(subject)
+        self._task = task
         if subject.described:
             sys.path[:0] = subject.described.folders
         sys.path[:0] = spec.builds

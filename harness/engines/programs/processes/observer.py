@@ -44,7 +44,8 @@ from fuzzfarm.targets.support.processes import own_time
 
 BASE_DEPTH: Final = 400
 """The recursion limit of the base. A change that needs a few more frames must not be a crash."""
-ASLEEP_S, NATIVE_S = 0.1, 0.5
+ASLEEP_S = 0.1
+NATIVE_S = 0.5
 """The time beyond its limit that a program may sleep, and that it may spend in native code."""
 SWALLOWED: Final = 5
 """The number of interruptions that a program may catch."""
@@ -64,10 +65,8 @@ def start(
 
 def nested(side: Side) -> Side:
     """Return the side for a child of a worker, which inherits the kernel's rules."""
-    root, spec = (
-        pathlib.Path(tempfile.mkdtemp(prefix="base-")).resolve(),
-        read(pathlib.Path(side.spec)),
-    )
+    root = pathlib.Path(tempfile.mkdtemp(prefix="base-")).resolve()
+    spec = read(pathlib.Path(side.spec))
     for name in (policy.SHARED, policy.ATTEMPTS, policy.COPIED):
         (root / name).mkdir()
     if spec.sandbox:
@@ -101,7 +100,8 @@ class _Version:
     """The code of this process."""
 
     def __init__(self, side: Side) -> None:
-        self._side, self._spec = side, entered(side)
+        self._side = side
+        self._spec = entered(side)
         self._check, subject = check_and_subject(self._spec)
         self._settings = FunctionSettings.of_subject(subject)
         self._runner = Runner(
@@ -149,7 +149,9 @@ class _Version:
         return outcomes
 
     def _outcome(self, program: Program, limit_s: float) -> ProgramOutcome:
-        error, blocks, began_s = None, confinement.blocks(), time.thread_time()
+        error = None
+        blocks = confinement.blocks()
+        began_s = time.thread_time()
         with contextlib.suppress(_Overdue), _limited(limit_s):
             try:
                 with self._observer.watching():

@@ -46,7 +46,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
 
-MOST_STEPS, MOST_DEPTH = 32, 5
+MOST_STEPS = 32
+MOST_DEPTH = 5
 _DATA: Final = (int, int, str, str, str, float, bool, types.NoneType, list, dict)
 _GUESSES: Final = (str, str, int, int, bytes, list, dict, float, tuple, bool, File)
 _NUMBER_NAME: Final = re.compile(
@@ -75,7 +76,9 @@ class Draft:
         rng: random.Random,
         start: KnownProgram | None = None,
     ) -> None:
-        self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
+        self._knowledge = knowledge
+        self._scalars = scalars
+        self._rng = rng
         self.steps: list[Step] = []
         self.kinds: list[type] = []
         if start is not None:
@@ -112,10 +115,13 @@ class Draft:
         if not (known.offset and 0 in given):
             inherited = self._knowledge.in_any_class(known.member)
             if inherited is not known.member:
-                known, owner = self._knowledge.of_heir(inherited), inherited.owner
+                known = self._knowledge.of_heir(inherited)
+                owner = inherited.owner
             if self._knowledge.is_mixin(owner) and inspect.ismethod(inherited.function):
                 raise NoValueError(inherited.name)
-        member, signature, rng = known.member, known.signature, self._rng
+        member = known.member
+        signature = known.signature
+        rng = self._rng
         if len(self.steps) > MOST_STEPS or member.name in self._knowledge.left_out:
             raise NoValueError(member.name)
         arguments = []
@@ -152,10 +158,12 @@ class Draft:
 
     def apply(self, index: int) -> None:
         """Add calls of the result of a step. A decorator first gets a function."""
-        rng, name = self._rng, f"{self.steps[index].name}()"
+        rng = self._rng
+        name = f"{self.steps[index].name}()"
         if len(self.steps) > MOST_STEPS or name.endswith("()" * MOST_DEPTH):
             raise NoValueError(name)
-        step, callback = Step(APPLY, name, [[REF, index]]), self._callback_behind(index)
+        step = Step(APPLY, name, [[REF, index]])
+        callback = self._callback_behind(index)
         known = self._knowledge.of(step)
         if self.steps[index].name in self._knowledge.decorators:
             is_decorator = not callback or rng.random() < 0.5  # its options may be functions
@@ -193,7 +201,8 @@ class Draft:
 
     def instance(self, kind: Any) -> Value:
         """Return an object of a class of the package, which may be one that the draft has."""
-        rng, knowledge = self._rng, self._knowledge
+        rng = self._rng
+        knowledge = self._knowledge
         present = [index for index, other in enumerate(self.kinds) if other is kind]
         if present and rng.random() < 0.4:
             return [REF, rng.choice(present)]
@@ -249,7 +258,8 @@ class Draft:
             self._depth -= 1
 
     def _value(self, site: ValueSite) -> Value:
-        rng, way = self._rng, self._rng.random()
+        rng = self._rng
+        way = self._rng.random()
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
         if site.is_called and rng.random() < (0.3 if site.kinds else 0.85):
@@ -299,7 +309,8 @@ class Draft:
 
     def _guess(self, site: ValueSite) -> Value:
         """Return a value for a site of which neither the tests nor a hint say anything."""
-        rng, default = self._rng, site.default
+        rng = self._rng
+        default = site.default
         others = self._knowledge.by_name.get(site.name)
         if type(default) is bool:
             return not default
@@ -323,7 +334,8 @@ class Draft:
         return self._of_hint(rng.choice(_GUESSES), site)
 
     def _of_hint(self, hint: Any, site: ValueSite) -> Value:
-        rng, scalars = self._rng, self._scalars
+        rng = self._rng
+        scalars = self._scalars
         base = typing.get_origin(hint) or hint
         if choices := hints.choices(hint):
             return self._constant(rng.choice(choices))
@@ -373,7 +385,9 @@ class Draft:
         return [MAKE, _WRAPPED[form], data] if form in _WRAPPED else data
 
     def _container(self, hint: Any, base: type, site: ValueSite) -> Value | None:
-        rng, given, name = self._rng, typing.get_args(hint), f"{base.__module__}:{base.__name__}"
+        rng = self._rng
+        given = typing.get_args(hint)
+        name = f"{base.__module__}:{base.__name__}"
         if hasattr(hint, "__required_keys__"):
             return self._typed_dict(hint, site)
         if base.__module__ not in ("builtins", "collections", "collections.abc") or base is range:
@@ -401,7 +415,8 @@ class Draft:
         return made
 
     def _typed_dict(self, hint: Any, site: ValueSite) -> Value:
-        required, made = hint.__required_keys__, [DICT]
+        required = hint.__required_keys__
+        made = [DICT]
         keys = [key for key in sites.fields_of(hint) if key in required or self._rng.random() < 0.5]
         for key in keys:
             made += [key, self.value(site.child((VALUE, key)))]

@@ -46,7 +46,9 @@ class Mutations:
     """The mutations of one worker. Each returns its parent if it does not apply."""
 
     def __init__(self, knowledge: Knowledge, scalars: Scalars, rng: random.Random) -> None:
-        self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
+        self._knowledge = knowledge
+        self._scalars = scalars
+        self._rng = rng
         self._targets = set(knowledge.targets)
         self.is_whole = False
         """Whether any callable may be added, and not only the targets."""
@@ -102,7 +104,8 @@ class Mutations:
 
     def of_property(self, sample: KnownProgram) -> Program:
         """Return a mutant that ends with the same callable, and has the same property."""
-        prop, last = sample.program.prop, sample.program.steps[-1]
+        prop = sample.program.prop
+        last = sample.program.steps[-1]
         has_state = len(sample.program.steps) > 1 and self._rng.random() < 0.5
         made = self._with_history(sample) if has_state else self.of_values(sample)
         return Program(made.steps, prop if made.steps[-1].key == last.key else None)
@@ -118,11 +121,13 @@ class Mutations:
         return self.of_values(sample) if self._rng.random() < 0.4 else sample.program
 
     def _with_argument(self, sample: KnownProgram) -> KnownProgram:
-        rng, steps = self._rng, sample.program.steps
+        rng = self._rng
+        steps = sample.program.steps
         last = min(len(steps) - 1, len(sample.kinds))
         for _ in range(4):
             index = last if rng.random() < 0.4 else rng.randint(0, last)
-            step, known = steps[index], self._knowledge.of(steps[index])
+            step = steps[index]
+            known = self._knowledge.of(steps[index])
             given = len(step.arguments) - known.offset
             if given or step.keywords or known.signature.options(given):
                 break
@@ -131,8 +136,10 @@ class Mutations:
             return self._with_argument_at(sample, index, draft)
 
     def _with_argument_at(self, sample: KnownProgram, index: int, draft: Draft) -> KnownProgram:
-        rng, step = self._rng, sample.program.steps[index]
-        known, way = self._knowledge.of(step), rng.random()
+        rng = self._rng
+        step = sample.program.steps[index]
+        known = self._knowledge.of(step)
+        way = rng.random()
         slots = [slot for slot, _ in step.slots()][known.offset :]
         options = known.signature.options(len(step.arguments) - known.offset)
         if known.offset and known.member.owner and (way < 0.06 or not (slots or options)):
@@ -152,10 +159,12 @@ class Mutations:
 
     def _part_of(self, program: Program, path: Path, site: ValueSite) -> tuple[Path, ValueSite]:
         """Return the position and the site of an argument, or of a random value inside it."""
-        rng, value = self._rng, program.at(path)
+        rng = self._rng
+        value = program.at(path)
         while tag_of(value) and rng.random() < 0.7:
             if is_wrapper(value):
-                path, value = (*path, len(value) - 1), value[-1]
+                path = (*path, len(value) - 1)
+                value = value[-1]
             if is_container(value) and len(value) > 1:
                 at = rng.randrange(1, len(value))
                 site = site.inner(value, at)
@@ -164,12 +173,17 @@ class Mutations:
                 site = _SIZE if value[1] in _SIZED else _PART
             else:
                 break
-            path, value = (*path, at), value[at]
+            path = (*path, at)
+            value = value[at]
         return path, site
 
     def _changed(self, value: Value, site: ValueSite, draft: Draft, sample: KnownProgram) -> Value:
-        rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
-        way, is_part = rng.random(), site in (_PART, _SIZE)
+        rng = self._rng
+        scalars = self._scalars
+        kind = type(value)
+        tag = tag_of(value)
+        way = rng.random()
+        is_part = site in (_PART, _SIZE)
         if tag == CALLBACK:
             return draft.stand_ins.callback(site)
         if not is_part and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
@@ -214,7 +228,8 @@ class Mutations:
         rng, (tag, *flat) = self._rng, value
         width = 2 if tag == DICT else 1
         items = [flat[at : at + width] for at in range(0, len(flat), width)]
-        at, way = rng.randrange(len(items) or 1), rng.random()
+        at = rng.randrange(len(items) or 1)
+        way = rng.random()
         if way < 0.3 or not items:
             new = [draft.value(site.child(KEY if tag == DICT else ITEM))]
             if tag == DICT:
@@ -244,7 +259,9 @@ class Mutations:
 
     def _with_call(self, sample: KnownProgram, *, is_last: bool = True) -> KnownProgram:
         """Add a call that takes one of the results, at the end or before a later step."""
-        rng, knowledge, steps = self._rng, self._knowledge, sample.program.steps
+        rng = self._rng
+        knowledge = self._knowledge
+        steps = sample.program.steps
         end = min(len(steps), len(sample.kinds))
         usable = end if is_last else end - 1
         own = [at for at in range(usable) if knowledge.of_class(sample.kinds[at])]
@@ -254,13 +271,15 @@ class Mutations:
         if own and (not is_last or rng.random() < 0.85):
             index = rng.choice(own)
         kind = sample.kinds[index]
-        methods, takers = knowledge.of_class(kind), knowledge.takers.get(kind, {})
+        methods = knowledge.of_class(kind)
+        takers = knowledge.takers.get(kind, {})
         is_inside = index + 1 < end and (not is_last or rng.random() < 0.45)
         at = rng.choice((end - 1, rng.randint(index + 1, end - 1))) if is_inside else end
         if methods and (is_inside or not takers or rng.random() < 0.8):
             if at < len(steps):  # only a call that changes the object matters to the later steps
                 methods = [method for method in methods if _may_change(method)] or methods
-            known, slot = rng.choice(methods), 0
+            known = rng.choice(methods)
+            slot = 0
         elif takers:
             known, slot = rng.choice([*takers.items()])  # type: ignore[assignment]
         else:
@@ -300,7 +319,8 @@ def _joined(
     sample: KnownProgram, index: int, draft: Draft, path: Path, value: Value
 ) -> KnownProgram:
     """Return a program with a new value, and with the steps that the draft has added for it."""
-    program, added = sample.program, draft.steps[index:]
+    program = sample.program
+    added = draft.steps[index:]
     if not added:
         changed = KnownProgram(program.with_value(path, value), sample.kinds)
         return _trimmed(changed) if tag_of(value) == REF else changed

@@ -26,7 +26,8 @@ SHRINK_SHARE: Final = 0.1
 """The share of the effort for shrinking a failure again."""
 FREE_TRIES: Final = 2
 """The number of times that a failure is shrunk even if that exceeds the share."""
-FREQUENT, SAMPLED = 64, 8
+FREQUENT = 64
+SAMPLED = 8
 """The occurrences of a failure after which only one in `SAMPLED` is judged.
 
 Most frequent failures are a wrong type, and judging each would take much of the time.
@@ -61,8 +62,11 @@ class Reporter:
         judge: Judge,
         report: Callable[[BaseException, bytes], ExecutionOutcome],
     ) -> None:
-        self._reducer, self._judge, self._report = reducer, judge, report
-        self._runner, self._knowledge = reducer.runner, reducer.knowledge
+        self._reducer = reducer
+        self._judge = judge
+        self._report = report
+        self._runner = reducer.runner
+        self._knowledge = reducer.knowledge
         self._seen: dict[object, _Seen] = collections.defaultdict(_Seen)
         self._shrinking = Account("shrinking", credit_s=2.0)
         self.recorder: FailureRecorder | None = None
@@ -104,11 +108,14 @@ class Reporter:
 
         The rules for generated arguments do not apply. A shrunk call might fail on the base, too.
         """
-        runner, seen = self._runner, self._seen[failure_key(self._runner, error)]
+        runner = self._runner
+        seen = self._seen[failure_key(self._runner, error)]
         if runner.program and runner.program.prop:
-            program, rule = runner.program, Rule.WEAK_PROPERTY
+            program = runner.program
+            rule = Rule.WEAK_PROPERTY
         else:
-            program, rule = Program(runner.steps[: len(runner.results) + 1]), Rule.UNPREPARED
+            program = Program(runner.steps[: len(runner.results) + 1])
+            rule = Rule.UNPREPARED
         if seen.reported == WORST and program.steps[-1].name not in self._knowledge.left_out:
             seen.reported = (Rank.POSSIBLE, 0)  # only a likely bug may replace this example
             self._send(program, error, RuleVerdict.of(rule.reason()))
@@ -150,7 +157,8 @@ class Reporter:
 
     def _examined(self, seen: _Seen, failure: JudgedProgram, key: object) -> JudgedProgram:
         """Return a failure after shrinking, with its final verdict."""
-        reducer, began_s = self._reducer, clock.now_s()
+        reducer = self._reducer
+        began_s = clock.now_s()
         if not isinstance(failure.error, Hang | MemoryError):
             failure = reducer.shrunk(failure, key)
         elif failure.verdict.rank is Rank.POSSIBLE and self._judge.standard is Standard.PACKAGE:
@@ -173,7 +181,8 @@ class Reporter:
         return as_strong < MOST_POSSIBLE[self._judge.standard]
 
     def _report_best(self, seen: _Seen, failure: JudgedProgram) -> ExecutionOutcome:
-        seen.reported, prop = failure.verdict.order, failure.program.prop
+        seen.reported = failure.verdict.order
+        prop = failure.program.prop
         if prop and prop.kind not in properties.OF_OBJECTS and isinstance(failure.error, Violation):
             seen.causes.append(self._cause(failure))
         return self._send(failure.program, failure.error, failure.verdict)

@@ -59,7 +59,9 @@ class ProgramSession:
         run: Callable[[bytes], object],
         report: Callable[[BaseException, bytes], ExecutionOutcome],
     ) -> None:
-        self._calls, self._runner, self._run = calls, calls.runner, run
+        self._calls = calls
+        self._runner = calls.runner
+        self._run = run
         self.knowledge = knowledge = Knowledge(calls, rng)
         self.properties = Properties(knowledge, self._is_wanted)
         self.interruptions = Interruptions(calls.runner, may_wait=calls.is_single)
@@ -95,7 +97,8 @@ class ProgramSession:
 
     def sample(self) -> KnownProgram | None:
         """Return the latest program with the types of its results."""
-        program, results = self._runner.program, self._runner.results
+        program = self._runner.program
+        results = self._runner.results
         if program is None:
             return None
         return KnownProgram(

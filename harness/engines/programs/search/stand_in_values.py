@@ -45,11 +45,14 @@ class StandInValues:
     def __init__(
         self, knowledge: Knowledge, rng: random.Random, value_for: Callable[[ValueSite], Value]
     ) -> None:
-        self._knowledge, self._rng, self._value_for = knowledge, rng, value_for
+        self._knowledge = knowledge
+        self._rng = rng
+        self._value_for = value_for
 
     def callback(self, site: ValueSite) -> Value:
         """Return a function for a parameter, with the arguments and the result of its hint."""
-        rng, name = self._rng, site.root.name
+        rng = self._rng
+        name = site.root.name
         hint = next(filter(extension_points.is_callback_hint, site.members), EMPTY)
         parameters, result = _declared(hint)
         result_site = ValueSite("result", result)
@@ -75,8 +78,10 @@ class StandInValues:
 
     def subclass(self, kind: type, name: str) -> Value:
         """Return a subclass that has the required members, and perhaps one more."""
-        rng, inherited = self._rng, extension_points.members_of_class(kind)
-        required, way = [*required_members(kind)], rng.random()
+        rng = self._rng
+        inherited = extension_points.members_of_class(kind)
+        required = [*required_members(kind)]
+        way = rng.random()
         if not self._knowledge.extends_classes:
             way = 1.0
         if required and way < 0.1:  # the base may not have required it
@@ -101,7 +106,8 @@ class StandInValues:
 
     def _member(self, name: str, inherited: Any) -> Value:
         """Return a value of the same type as an attribute, or a method with such results."""
-        rng, function = self._rng, extension_points.function_of(inherited)
+        rng = self._rng
+        function = extension_points.function_of(inherited)
         if function is None:
             return self._value_for(ValueSite("setting", type(inherited)))
         if inspect.iscoroutinefunction(function):

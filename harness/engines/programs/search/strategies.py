@@ -44,9 +44,11 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.generation import text_mutations
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
-CALLS_S, PROPERTIES_S = 2.5, 0.7
+CALLS_S = 2.5
+PROPERTIES_S = 0.7
 """The effort for the recorded calls, and for trying properties before the search begins."""
-LONG_BYTES, EXCERPTS = 1000, 8
+LONG_BYTES = 1000
+EXCERPTS = 8
 """The size of a recorded text from which on excerpts of it are tried, and their number."""
 FIRST_CALL_S: Final = 1.0
 """The time for the first recorded call of a callable, which may fill its caches."""
@@ -64,8 +66,11 @@ class CallSearch:
     """The search of one worker for programs."""
 
     def __init__(self, search: Search, session: ProgramSession, calls: Calls) -> None:
-        self._search, self._session, self._runner = search, session, calls.runner
-        self._knowledge, self._rng = session.knowledge, search.rng
+        self._search = search
+        self._session = session
+        self._runner = calls.runner
+        self._knowledge = session.knowledge
+        self._rng = search.rng
         self._is_package = calls.settings.is_package
         self.pool = search.pool = CallPool(search.rng, self._name_of)
         self.scalars = Scalars(search.rng, self._knowledge.texts)
@@ -94,7 +99,8 @@ class CallSearch:
     def split(self, data: bytes, execute: Callable[[bytes], object]) -> list[Field]:
         """Run a kept program to learn the types of its results, and return its fields."""
         execute(data)
-        sample, nothing = self._session.sample(), [Field(b"", lambda _: data, weight=1e-9)]
+        sample = self._session.sample()
+        nothing = [Field(b"", lambda _: data, weight=1e-9)]
         if sample is None or dumps(sample.program) != data:  # a failure has been shrunk since
             if (program := loads(data)) is None:
                 return nothing
@@ -160,8 +166,11 @@ class CallSearch:
         return (call for turn in itertools.zip_longest(*rows.values()) for call in turn if call)
 
     def _learn_call(self, call: Call) -> None:
-        search, data, step = self._search, dumps(call.program), call.program.steps[-1]
-        known, kept = self._knowledge.of(step), len(self.pool.entries)
+        search = self._search
+        data = dumps(call.program)
+        step = call.program.steps[-1]
+        known = self._knowledge.of(step)
+        kept = len(self.pool.entries)
         is_target = self._is_package or known in self._knowledge.targets
         began_s = clock.searching_s()
         outcome = search.attempt(data, counts=True) if is_target else search.measure(data)[0]
@@ -190,7 +199,8 @@ class CallSearch:
         if len(field.data) <= LONG_BYTES:
             return
         for _ in range(EXCERPTS):
-            kept, data = len(self.pool.entries), field.put(excerpt(field.data, self._rng))
+            kept = len(self.pool.entries)
+            data = field.put(excerpt(field.data, self._rng))
             self._search.attempt(data, counts=True)
             if self._runner.has_finished:
                 if kept == len(self.pool.entries):
@@ -204,7 +214,8 @@ class CallSearch:
         return self._session.properties.learn(holds, is_recorded=is_recorded)
 
     def _learn_properties(self, budget_s: float) -> None:
-        session, until_s = self._session, clock.searching_s() + budget_s
+        session = self._session
+        until_s = clock.searching_s() + budget_s
         session.is_learning = True
         with session.interruptions.hurried():
             if all(clock.searching_s() < until_s for _ in self._learning or ()):
@@ -216,7 +227,8 @@ class CallSearch:
 
     def begin(self) -> None:
         """Call each target that no kept program ends with, or leave the rest to `_new_calls`."""
-        until_s, targets = clock.now_s() + CALLS_S, self._close or self._knowledge.targets
+        until_s = clock.now_s() + CALLS_S
+        targets = self._close or self._knowledge.targets
         for known in targets if self._nearness else itertools.islice(self._turns, len(targets)):
             if self._is_late(until_s):
                 return
@@ -243,9 +255,11 @@ class CallSearch:
 
     def strategies(self, setup: Setup) -> list[Strategy]:
         """Return the strategies. The first one is always ready."""
-        search, draw = self._search, drawing.from_random(self._rng)
+        search = self._search
+        draw = drawing.from_random(self._rng)
         words = Words(self._rng, setup.own, setup.dictionary)
-        comparing, tokens = Comparing(setup.own), Recombiner(self._rng, self.pool.texts)
+        comparing = Comparing(setup.own)
+        tokens = Recombiner(self._rng, self.pool.texts)
         operands = Operands(search, comparing)
         search.preparations["operands"] = comparing.prepare
         search.listeners.append(self._notice)
@@ -287,11 +301,13 @@ class CallSearch:
 
     def near(self, nearness: Nearness) -> list[Strategy]:
         """Prefer the callables near changed code for new calls, and return further strategies."""
-        targets, focus = self._knowledge.targets, nearness.focus
+        targets = self._knowledge.targets
+        focus = nearness.focus
         self._close = [known for known in targets if nearness.is_near(known.member.function)]
         turns = targets + self._close * (3 * len(targets) // max(len(self._close), 1))
         self._rng.shuffle(turns)
-        self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
+        self._turns = itertools.cycle(turns)
+        self._least_nearness = NEAR / 2
         self._knowledge.tries_all_types = self._knowledge.extends_classes = True
         self.scalars.changed = [int(number) for number in focus.numbers if abs(number) < 1e300]
         nearness.tracer.position = lambda: len(self._runner.results)
@@ -299,11 +315,13 @@ class CallSearch:
         changed = ChangedFunctions(
             self._search, nearness, self._knowledge, self._mutations, self._samples
         )
-        offered, api = self._session.judge.offered, self._knowledge.api
+        offered = self._session.judge.offered
+        api = self._knowledge.api
         for file, scope in focus.outermost:
             for known in changed.shares[file, scope].direct:
                 offered.update(member.key for member in api.spellings(known.member))
-        self._nearness, self._on_recorded = nearness, changed.related.add
+        self._nearness = nearness
+        self._on_recorded = changed.related.add
         uses = FurtherUses(self._search, nearness, self._knowledge, self._mutations, self._samples)
         return [
             Strategy("further uses", uses.step, 2, 0.12, uses.is_ready),
@@ -341,7 +359,8 @@ class CallSearch:
         return self._search.visit(entry, Field(entry.data), lambda *_: dumps(make()), 1)
 
     def _texts(self, mutation: Mutation, depth: int, budget_s: float) -> None:
-        search, until_s = self._search, clock.searching_s() + budget_s
+        search = self._search
+        until_s = clock.searching_s() + budget_s
         while True:
             entry, sample = self._pick()
             field = search.field_of(entry)
@@ -355,7 +374,8 @@ class CallSearch:
                 return None
 
     def _new_calls(self, budget_s: float) -> None:
-        until_s, targets = clock.searching_s() + budget_s, self._knowledge.targets
+        until_s = clock.searching_s() + budget_s
+        targets = self._knowledge.targets
         self._search.parent = Entry(b"", 0, 0)
         if not targets:
             return
@@ -396,7 +416,8 @@ class CallSearch:
 
     def _properties(self, budget_s: float) -> None:
         """Check the properties of each new program once, and then those of mutants."""
-        search, until_s = self._search, clock.searching_s() + budget_s
+        search = self._search
+        until_s = clock.searching_s() + budget_s
         for _ in range(200):
             if self._unchecked:
                 search.parent, program = self._unchecked.popleft()

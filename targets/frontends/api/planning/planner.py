@@ -43,7 +43,8 @@ class Planner:
     """The `planners.Planner` of an API."""
 
     def __init__(self, api: Api, rng: random.Random) -> None:
-        self._api, self._rng = api, rng
+        self._api = api
+        self._rng = rng
         has_second = api.sessions is not None and len(api.sessions.login.users) > 1
         users = ["", *[steps.NOBODY] * bool(api.operations.protected), *[steps.SECOND] * has_second]
         self._builder = Builder(api, rng)
@@ -64,7 +65,8 @@ class Planner:
     def propose(self) -> Proposal:
         """Return the next input."""
         order = self._next()
-        builder, is_exact = self._builder, order.is_trial or order.is_shrunk
+        builder = self._builder
+        is_exact = order.is_trial or order.is_shrunk
         given = order.steps if is_exact else builder.anchored(order.steps)
         sequence = building.tidy(builder.fresh(given))
         if sequence and not is_exact and self._failures:
@@ -105,7 +107,9 @@ class Planner:
                     yield Order(builder.extended([], builder.ordinary(label)))
 
     def _random(self) -> Steps:
-        builder, rng, chance = self._builder, self._rng, self._rng.random()
+        builder = self._builder
+        rng = self._rng
+        chance = self._rng.random()
         if chance < GENERATED or not self._pool:
             step = builder.generated(rng.choice(builder.labels))
             return builder.extended([], step) if rng.random() < 0.6 else [step] if step else []
@@ -131,12 +135,15 @@ class Planner:
 
     def observe(self, outcome: PlanOutcome) -> None:
         """Learn from the execution that has just ended."""
-        builder, history = self._builder, self._api.history
+        builder = self._builder
+        history = self._api.history
         sequence = [it if it.name else builder.named(it) for it in steps.read(outcome.data)]
         run = Run(sequence, history[: len(sequence)], outcome.failure)
         if self._asking is not None:
-            self._answers[self._asking], self._asking = run, None
-        is_trial, self._is_trial = self._is_trial, False
+            self._answers[self._asking] = run
+            self._asking = None
+        is_trial = self._is_trial
+        self._is_trial = False
         builder.learn(sequence, run.history, is_new=outcome.is_new)
         if is_trial and outcome.failure is not None:
             self._urgent.append(self._repeat_if_unknown(sequence, outcome.failure))
@@ -169,7 +176,8 @@ class Planner:
         """Begin the stages of each operation that has succeeded for the first time."""
         stages = self._stages
         for index, exchange in enumerate(run.history):
-            step, start = run.steps[index], run.steps[: index + 1]
+            step = run.steps[index]
+            start = run.steps[: index + 1]
             stages.failures[step.operation] //= 2
             if exchange.is_success and not step.user and step.operation not in self._studied:
                 self._studied.add(step.operation)

@@ -32,7 +32,8 @@ class Commands:
     """A pool of slots for commands, which any thread may use."""
 
     def __init__(self, settings: ClusterSettings, folder: pathlib.Path) -> None:
-        self._settings, self._folder = settings, folder
+        self._settings = settings
+        self._folder = folder
         self._idle: collections.deque[Program] = collections.deque()
         self._all: list[Program] = []
         self._lock = threading.Condition()

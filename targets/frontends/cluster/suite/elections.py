@@ -80,7 +80,8 @@ def failover(replicas: ScenarioReplicas, scale: float) -> str:
 
 def split_brain(replicas: ScenarioReplicas, scale: float) -> str:
     """Leave the leader in a minority, write on both sides, and let the cluster recover."""
-    cluster, count = replicas.cluster, _keys(scale / 10)
+    cluster = replicas.cluster
+    count = _keys(scale / 10)
     old = _begin(replicas, count)
     others = [node for node in cluster.nodes if node is not old]
     majority = others[: len(cluster.nodes) // 2 + 1]

@@ -135,7 +135,8 @@ def _note_reading(use: ClockUse) -> None:
     frame: Any = sys._getframe(2)
     standard = None
     while frame.f_globals is vars(surroundings):
-        standard, frame = frame, frame.f_back
+        standard = frame
+        frame = frame.f_back
     if standard is None or frame.f_globals is globals() or _is_library(frame.f_globals):
         return
     if getattr(standard.f_locals.get("self"), "__name__", "") in _FUNCTIONS:

@@ -56,7 +56,8 @@ class Code:
         if "." in settings.qualname:
             owner = pkgutil.resolve_name(holder)
             self.owner = owner if callee.needs_instance(owner, self._attribute) else None
-        self.allow, self.only_allow = tuple(settings.allow), tuple(settings.only_allow)
+        self.allow = tuple(settings.allow)
+        self.only_allow = tuple(settings.only_allow)
         self._rules = rejections.Rejections(self, settings.own, settings.allow, settings.only_allow)
 
     def features(self, kind: type[T]) -> T:

@@ -79,7 +79,8 @@ def describe(subject: Subject, argument: str) -> Subject:
 def _of_program(
     subject: Subject, entry: default_subjects.Entry, options: Mapping[str, Sequence[str]]
 ) -> Subject:
-    program, target = entry.program, subject.of_target
+    program = entry.program
+    target = subject.of_target
     assert program is not None, "the caller has checked that"
     assert subject.interfaces is not None, "each target that takes code takes a program"
     name = names.required(program.subject)
@@ -213,7 +214,8 @@ def _adapted_modules(name: Name, folders: Sequence[str]) -> list[locating.Module
 
 
 def _is_in_library(module: locating.Module) -> bool:
-    file, root = pathlib.Path(module.file or ""), user_code.project_root()
+    file = pathlib.Path(module.file or "")
+    root = user_code.project_root()
     if locating.is_loose(module):
         return False
     if not file.is_relative_to(root):

@@ -86,7 +86,8 @@ class FeatureTrials:
             ]
             if not waiting:
                 return
-            trial, share_s = waiting[0], (end_s - time.monotonic()) / len(waiting)
+            trial = waiting[0]
+            share_s = (end_s - time.monotonic()) / len(waiting)
             self._try(trial, Effort(effort.cases // trial.cost, share_s), end_s)
             yield
 
@@ -117,12 +118,15 @@ class FeatureTrials:
             return
         declared = (self.target.checks[name] for name in trial.checks)
         checks = [check.for_code or check for check in declared]
-        most, enough = effort.cases, ENOUGH_INPUTS
+        most = effort.cases
+        enough = ENOUGH_INPUTS
         cases = judged = crashes = 0
         if isinstance(checks[0], Machine):
-            most, enough = effort.cases // MACHINE_COST, ENOUGH_HISTORIES
+            most = effort.cases // MACHINE_COST
+            enough = ENOUGH_HISTORIES
         elif isinstance(checks[0], Property):
-            most, enough = effort.cases // MACHINE_COST, ENOUGH_PLANS
+            most = effort.cases // MACHINE_COST
+            enough = ENOUGH_PLANS
             judged = self.passed.get(trial.checks[0], 0)  # naming the check switches it on
         fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
 

@@ -105,7 +105,8 @@ class Instance:
         timeline: Timeline,
         folder: pathlib.Path | None,
     ) -> None:
-        self.life, self.folder = life, folder
+        self.life = life
+        self.folder = folder
         self.value: Any = None
         self.is_open = False
         self._make = make if folder is None else life.with_path(make, folder)
@@ -120,7 +121,8 @@ class Instance:
 
     def close(self) -> None:
         """Close the user's object, unless it is closed."""
-        was_open, self.is_open = self.is_open, False
+        was_open = self.is_open
+        self.is_open = False
         if was_open and self.life.closing:
             self._call(bound(self.value, self.life.closing))
 
@@ -261,7 +263,8 @@ def _locations(
 ) -> Iterator[LifeCycle]:
     """Yield the ways to pass a path, beginning with the likeliest."""
     found = binding.match(make, [_FOLDER, _PATH])
-    folder, path = found.parameter("folder"), found.parameter("path")
+    folder = found.parameter("folder")
+    path = found.parameter("path")
     if path is not None and not is_persistent and not _writes_by_default(path):
         path = None
     parameter = min(filter(None, (folder, path)), key=_is_optional, default=None)

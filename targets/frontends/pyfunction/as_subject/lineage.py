@@ -122,7 +122,8 @@ def replacements(
     before: Collection[CodeName], after: Collection[CodeName]
 ) -> dict[CodeName, CodeName]:
     """Return the entry that has replaced each one that a setting has lost, if that is clear."""
-    removed, added = set(before) - set(after), set(after) - set(before)
+    removed = set(before) - set(after)
+    added = set(after) - set(before)
     pairs = {}
     for field in ("qualname", "module"):
         for value in {getattr(name, field) for name in removed}:

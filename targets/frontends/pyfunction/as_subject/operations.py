@@ -56,7 +56,9 @@ class Reduction(Generic[T]):
         budget: float,
     ) -> None:
         self.story = list(story)
-        self._replay, self._cost, self._budget = replay, cost, budget
+        self._replay = replay
+        self._cost = cost
+        self._budget = budget
         self._tried: set[tuple[T, ...]] = {tuple(story)}
         self._accepted = set(self._tried)
 
@@ -83,10 +85,12 @@ class Reduction(Generic[T]):
     def _remove_chunks(self) -> None:
         size = max(len(self.story) // 2, 1)
         while size:
-            kept, has_shrunk = [*self.story], False
+            kept = [*self.story]
+            has_shrunk = False
             for fewer in without_chunks(kept, starts_of(kept, size)):
                 if self.accepts(fewer):
-                    kept[:], has_shrunk = fewer, True
+                    kept[:] = fewer
+                    has_shrunk = True
             if size > 2 or not has_shrunk:  # two steps often undo each other
                 size = size - 1 if size <= 3 else size // 2
 

@@ -35,7 +35,8 @@ class ProgramCode(Code):
         self.name = Name(settings.MODULE, f"{program.name}.{self.interface.name}")
         self.function = Remote.of(self.program, self.interface).stand_in
         self.contract = Contract.of(record)
-        self.owner, self.methods = None, {}
+        self.owner = None
+        self.methods = {}
         self.modules = self.allow = self.only_allow = ()
         # The scripts of findings import the code, and running them yields the calls to show.
         module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)

@@ -216,7 +216,8 @@ class FunctionCode(ReaderCode):
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
-        shape, start = self.shape, "values = []"
+        shape = self.shape
+        start = "values = []"
         if isinstance(shape, Buffered):
             start = f"values, data = [], {literal(bytearray() if self.is_in_place else b'')}"
             taking = self._unless_waiting(shape.waiting, self._loop(shape))
@@ -240,9 +241,11 @@ class FunctionCode(ReaderCode):
         fields = part_sources(self.result, "result")
         progress = fields.pop(shape.index)
         value = fields[0] if len(fields) == 1 else f"({', '.join(fields)})"
-        has_used, rest = f"({progress} or 0) > 0", f"data[{progress} :]"
+        has_used = f"({progress} or 0) > 0"
+        rest = f"data[{progress} :]"
         if shape.progress is Progress.REST:
-            has_used, rest = f"{progress} not in (None, data)", f"bytes({progress})"
+            has_used = f"{progress} not in (None, data)"
+            rest = f"bytes({progress})"
         header = f"while data and (result := {call}) and {has_used}:"
         return _block(header, f"{add}({value})", f"data = {rest}")
 

@@ -70,8 +70,10 @@ def call_of(shape: str, spelling: Spelling, sample: Sample) -> SampleCall | None
 def _fed(way: str, spelling: Spelling, stream: bytes, *, is_single: bool) -> SampleCall | None:
     owner, _, feed = spelling.qualname.rpartition(".")
     if not spelling.is_method:
-        owner, feed = spelling.qualname, "feed"
-    creation, feeding = f"parser = {owner}()", f"parser.{feed}({literal(stream)})"
+        owner = spelling.qualname
+        feed = "feed"
+    creation = f"parser = {owner}()"
+    feeding = f"parser.{feed}({literal(stream)})"
     getter = _WITH_GETTER.fullmatch(way)
     if getter is None:
         return SampleCall(setting_of(spelling, creation), spelling.awaited(feeding), 2)

@@ -40,7 +40,8 @@ class ReaderScripts:
 
     def __init__(self, reader: Reader, sample: Sample) -> None:
         """Take a reader, and the sample that it has fitted."""
-        self._reader, self._sample = reader, sample
+        self._reader = reader
+        self._sample = sample
         self.code = code_of(reader, sample)
         self.definitions: list[str] = []
         """The helpers that a target's assertions need. Their imports go to `code.imports`."""
@@ -93,11 +94,13 @@ class ReaderScripts:
 
     def staying_within(self, chunks: Sequence[bytes]) -> Script | None:
         """Return the script for a count of bytes outside the buffer, if it has a short form."""
-        shape, buffer = self._pair_shape(), self.buffers(chunks)[-1:]
+        shape = self._pair_shape()
+        buffer = self.buffers(chunks)[-1:]
         if shape is None or shape.progress is not Progress.COUNT or not buffer:
             return None
         assert isinstance(self.code, FunctionCode), "only a function returns a pair"
-        call, assertion = self.code.call(buffer[0]), f"0 <= used <= {len(buffer[0])}"
+        call = self.code.call(buffer[0])
+        assertion = f"0 <= used <= {len(buffer[0])}"
         return self._of_call(call, {"used": f"{call}[{shape.index}]"}, assertion, True)
 
     def returning(
@@ -118,10 +121,13 @@ class ReaderScripts:
             assert isinstance(self.code, FunctionCode), "only a function returns a pair"
             is_count = shape.progress is Progress.COUNT
             name, progress = ("used", used) if is_count else ("rest", chunks[0][used:])
-            names, seen, owed = ["value"], [f"{view}(value)" if view else "value"], [expected[0]]
+            names = ["value"]
+            seen = [f"{view}(value)" if view else "value"]
+            owed = [expected[0]]
             for row, item in ((names, name), (seen, name), (owed, literal(progress))):
                 row.insert(shape.index, item)
-            call, pair = self.code.call(chunks[0]), f"({', '.join(owed)})"
+            call = self.code.call(chunks[0])
+            pair = f"({', '.join(owed)})"
             if not (view or may_reject):
                 return self._of_call(call, {}, f"{call} == {pair}", may_reject)
             assertion = f"({', '.join(seen)}) == {pair}"
@@ -144,7 +150,8 @@ class ReaderScripts:
                 results = {"values": code.values(chunks, after + 1)}
                 return self._script(chunks, after, results, assertion, may_reject)
         if isinstance(code, FunctionCode) and len(chunks) == 1 and not after:
-            call, waiting = code.call(chunks[0]), code.shape.waiting
+            call = code.call(chunks[0])
+            waiting = code.shape.waiting
             if waiting is not None and not may_reject:
                 test = [f"with pytest.raises({code.named(waiting)}):", f"    {call}"]
                 return self.setting().script([call], test)
@@ -159,7 +166,8 @@ class ReaderScripts:
 
     def rejecting(self, chunks: Sequence[bytes]) -> Script:
         """Return the script for chunks that must cause an error, instead of a wait for more."""
-        code, waiting = self.code, getattr(self._reader.shape, "waiting", None)
+        code = self.code
+        waiting = getattr(self._reader.shape, "waiting", None)
         call = code.values(chunks, 1)
         if isinstance(code, FunctionCode) and len(chunks) == 1 and waiting is None:
             call = code.call(chunks[0])
@@ -209,7 +217,8 @@ class ReaderScripts:
 
     def _pair_shape(self) -> Buffered | None:
         """Return the shape if it is a function that returns one value and its progress."""
-        shape, code = self._reader.shape, self.code
+        shape = self._reader.shape
+        code = self.code
         if not (isinstance(shape, Buffered) and isinstance(code, FunctionCode)):
             return None
         is_pair = isinstance(code.result, tuple) and shape.size == 2 and not shape.returns_all

@@ -103,7 +103,8 @@ def under_contract(sampler: Sampler, reader: Reader, sample: Sample) -> Reader:
 def _attempt_closest_shape(sampler: Sampler, sample: Sample) -> None:
     """Make the call that the message about a wrong shape shows."""
     code = sampler.code
-    stream, name = sample.first + sample.second, code.name.qualname
+    stream = sample.first + sample.second
+    name = code.name.qualname
     if hasattr(code.function, "feed"):
         call = f"{name}().feed({stream!r})"
         sampler.attempt(lambda: code.call(code().feed, stream), description=call)
@@ -389,7 +390,8 @@ class Whole:
 
     def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
         """Read the joined chunks."""
-        code, stream = self.code, b"".join(chunks)
+        code = self.code
+        stream = b"".join(chunks)
         if self.split is None:
             _unless_waiting(self.waiting, lambda: _extend(code, values, code(stream), chunks))
             return

@@ -25,7 +25,8 @@ def assess(_failed: FailedCase) -> Assessment:
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the calls of the sample."""
     subject: BrokenSubject = failed.subject
-    broken, code = subject.error, subject.error.code
+    broken = subject.error
+    code = subject.error.code
     if not isinstance(code, Code):
         return _of_import(broken)
     recorded = _of_calls(code, broken)

@@ -180,7 +180,8 @@ class Sampler:
 
     def _as_crash(self, attempt: _Attempt, error: Exception) -> BrokenSampleError:
         broken = BrokenSampleError(error, str(attempt))
-        broken.calls, broken.shape = self._with_creation(attempt.calls), attempt.shape
+        broken.calls = self._with_creation(attempt.calls)
+        broken.shape = attempt.shape
         return broken
 
     def _accident(self) -> BrokenSampleError | None:
@@ -224,7 +225,8 @@ def adapter(
             try:
                 return _learned(sampler, learn, target, shapes)
             except BrokenSampleError as broken:
-                broken.module, broken.code = settings["module"], sampler.code
+                broken.module = settings["module"]
+                broken.code = sampler.code
                 broken.shape = sampler.code.contract.shape or broken.shape
                 raise
             finally:

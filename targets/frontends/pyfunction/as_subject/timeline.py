@@ -42,7 +42,9 @@ class Timeline:
         is_asynchronous: bool = False,
         has_threads: bool = False,
     ) -> None:
-        self._begin_s, self._seed, self._is_asynchronous = begin_s, seed, is_asynchronous
+        self._begin_s = begin_s
+        self._seed = seed
+        self._is_asynchronous = is_asynchronous
         self._waited_s = 0.0
         self._world: World | None = None
         self._cleanup = contextlib.ExitStack()
@@ -198,7 +200,8 @@ class _ThreadClock:
             loop._now_s = later_s
 
     def announce(self, deadline_s: float) -> None:
-        world, threads = self._timeline._world, self._timeline._threads
+        world = self._timeline._world
+        threads = self._timeline._threads
         if world is not None and threads is not None:
             wake = functools.partial(threads.run_until, deadline_s)
             world.loop.call_soon_threadsafe(lambda: world.loop.call_at(deadline_s, wake))

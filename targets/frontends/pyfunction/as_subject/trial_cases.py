@@ -39,7 +39,8 @@ def mutations(inputs: Inputs, first: Sequence[bytes], pool: Sequence[bytes]) -> 
     """Yield the first inputs, and then mutations in turn with the inputs of the pool."""
     yield from first
     assert inputs.mutate is not None, "the checks for the user's code have grammars"
-    mutate, rng = mutator_errors.forgiving(load(inputs.mutate)), random.Random(0)
+    mutate = mutator_errors.forgiving(load(inputs.mutate))
+    rng = random.Random(0)
     waiting = rng.sample(pool, len(pool))
     while True:
         if waiting:

@@ -24,10 +24,13 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children, threads
 
-START_S, GRACE_S = deadlines.scaled(60.0), deadlines.scaled(10.0)
+START_S = deadlines.scaled(60.0)
+GRACE_S = deadlines.scaled(10.0)
 """The wall-clock seconds for the child's imports, and those beyond the limit of a request."""
 _GREETING, _REPLY, _REFUSAL, _END = range(4)
-_CLOSED, _DONE, _BROKEN = 97, 98, 99
+_CLOSED = 97
+_DONE = 98
+_BROKEN = 99
 """The exit codes of a fork that the code under test has not ended."""
 
 
@@ -113,7 +116,8 @@ def serve(
     always remains. `begin` is called in each process that answers.
     """
     # The code under test must neither read the requests nor print between the answers.
-    requests, replies = os.dup(0), os.dup(1)
+    requests = os.dup(0)
+    replies = os.dup(1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)
     is_first = True

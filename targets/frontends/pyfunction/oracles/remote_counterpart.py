@@ -34,7 +34,8 @@ class Remote:
 
     def __init__(self, name: Name, settings: FunctionSettings) -> None:
         """Check that the function can be loaded. Raise FarmError if it cannot."""
-        self._name, self._python = name, settings.other_python
+        self._name = name
+        self._python = settings.other_python
         self._task = [name.unpinned, settings.own, settings.other_first, settings.other_last]
         self._other: OtherVersion | None = None
         self._start()
@@ -53,7 +54,8 @@ class Remote:
 
     def close(self) -> None:
         """End the child. The next call starts another one."""
-        other, self._other = self._other, None
+        other = self._other
+        self._other = None
         if other is not None:
             other.close()
 

@@ -296,7 +296,8 @@ class Api:
         owner = self._classes.get(class_name)
         if owner is None:
             return
-        definer, is_exported = _definer(owner, attribute), class_name in self._exported
+        definer = _definer(owner, attribute)
+        is_exported = class_name in self._exported
         if id(definer) in self._bodies and attribute in self._bodies[id(definer)].attributes:
             for kind, function in _operations(owner, definer, attribute):
                 yield Member(

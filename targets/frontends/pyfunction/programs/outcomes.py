@@ -19,17 +19,30 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import APPLY, COPY, 
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.values import scratch_folder
 
-RETURNED, REJECTED, FAILED, STOPPED, UNFIT = "returned", "rejected", "failed", "stopped", "unfit"
+RETURNED = "returned"
+REJECTED = "rejected"
+FAILED = "failed"
+STOPPED = "stopped"
+UNFIT = "unfit"
 """The ways in which a program ends. The last means that a version lacks what the program uses."""
-CRASH, HANG, SLOWER, REJECTS, RESULT = "crash", "hang", "slower", "rejects", "result"
-STATE, ACCEPTS, EXCEPTION, FIXED = "state", "accepts", "exception", "fixed"
+CRASH = "crash"
+HANG = "hang"
+SLOWER = "slower"
+REJECTS = "rejects"
+RESULT = "result"
+STATE = "state"
+ACCEPTS = "accepts"
+EXCEPTION = "exception"
+FIXED = "fixed"
 WARNS: Final = "warns"
 DIRECTIONS: Final = (CRASH, HANG, SLOWER, REJECTS, RESULT, STATE, WARNS, ACCEPTS, EXCEPTION, FIXED)
 """The kinds of difference, the most urgent ones first."""
 REWORDED: Final = "reworded"
-SLOW_S, SLOW_FACTOR = 0.02, 10
+SLOW_S = 0.02
+SLOW_FACTOR = 10
 """The CPU time and the factor from which on a call is much slower."""
-_NAME, _DOC = f"getattr({values.HOLE}, '__name__', None)", f"{values.HOLE}.__doc__"
+_NAME = f"getattr({values.HOLE}, '__name__', None)"
+_DOC = f"{values.HOLE}.__doc__"
 _IMMUTABLE: Final = frozenset((type(None), bool, int, float, str, bytes))
 _SIGNATURE: Final = re.compile(r"\(\) (got|missing|takes) |takes no arguments")
 _VARIABLE: Final = re.compile(r"""b?(['"`]).*\1|[(\[{<].*[)\]}>]|\d+""")
@@ -67,7 +80,8 @@ class ProgramOutcome(NamedTuple):
             return ProgramOutcome(UNFIT)
         pairs = zip(self.arguments, again.arguments, strict=False)
         state = [(slot, values.shared(first, other)) for (slot, first), (_, other) in pairs]
-        result, cpu_s = values.shared(self.result, again.result), min(self.cpu_s, again.cpu_s)
+        result = values.shared(self.result, again.result)
+        cpu_s = min(self.cpu_s, again.cpu_s)
         return self._replace(result=result, arguments=state, cpu_s=cpu_s)
 
 
@@ -114,7 +128,8 @@ class Observer:
 
     def outcome(self, error: BaseException | None, cpu_s: float) -> ProgramOutcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
-        runner, cause = self._runner, error or self._runner.error
+        runner = self._runner
+        cause = error or self._runner.error
         index = min(len(runner.results), len(runner.steps) - 1)
         if not isinstance(error, Exception | SystemExit | None):
             return ProgramOutcome(STOPPED, index, cpu_s=cpu_s)
@@ -135,7 +150,8 @@ class Observer:
         return ProgramOutcome(FAILED if error else REJECTED, index, names, message, cpu_s=cpu_s)
 
     def _returned(self, index: int, cpu_s: float) -> ProgramOutcome:
-        runner, metadata = self._runner, {}
+        runner = self._runner
+        metadata = {}
         result = runner.results[-1]
         watched = [(slot, thing) for slot, thing in runner.given if type(thing) not in _IMMUTABLE]
         calls = []
@@ -221,7 +237,8 @@ def compared(
 
 def _of_metadata(before: ProgramOutcome, after: ProgramOutcome) -> Difference | None:
     """Compare a decorated function. The name of a wrapper that shows its own is no interface."""
-    old, new = before.metadata, after.metadata
+    old = before.metadata
+    new = after.metadata
     if str(old.get(_NAME)) not in callbacks.SOURCES and old.get(_DOC) != callbacks.DOCSTRING:
         return None
     mismatch = next(values.mismatches((values.VIEWS, old), (values.VIEWS, new)), None)

@@ -23,13 +23,21 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     within,
 )
 
-ROUND_TRIP, REWRITE, INVERSE, REREAD = "round-trip", "rewrite", "inverse", "reread"
+ROUND_TRIP = "round-trip"
+REWRITE = "rewrite"
+INVERSE = "inverse"
+REREAD = "reread"
 READABLE: Final = "readable"
 OF_WRITERS: Final = (ROUND_TRIP, REWRITE, READABLE)
 """The properties of a writer and a reader, from the strongest to the weakest."""
-IDEMPOTENCE, COMMUTATIVITY, ASSOCIATIVITY = "idempotence", "commutativity", "associativity"
-CONTENTS, RESULT = "contents", "result"
-EQUALITY, EQUAL_HASHES, ORDER = "equality", "equal-hashes", "order"
+IDEMPOTENCE = "idempotence"
+COMMUTATIVITY = "commutativity"
+ASSOCIATIVITY = "associativity"
+CONTENTS = "contents"
+RESULT = "result"
+EQUALITY = "equality"
+EQUAL_HASHES = "equal-hashes"
+ORDER = "order"
 ARGUMENTS: Final = "arguments"
 OF_OBJECTS: Final = {
     "copy": ("copy.copy({0})", "{0}"),
@@ -191,7 +199,9 @@ def _of_writer(steps: Sequence[Step], prop: Property, index: int) -> Claim:
     writer, reader, *shared = prop.partners
     write = _applied(writer, [REF, index])
     if steps[-1].name == write.name:
-        write, index, steps = steps[-1], _first_object(steps[-1]), steps[:-1]
+        write = steps[-1]
+        index = _first_object(steps[-1])
+        steps = steps[:-1]
     end = len(steps)
     more = [write, _applied(reader, [REF, end], _passed_on(write, shared))]
     if prop.kind == READABLE:
@@ -203,7 +213,8 @@ def _of_writer(steps: Sequence[Step], prop: Property, index: int) -> Claim:
 
 
 def _inverse(steps: Sequence[Step], prop: Property) -> Claim:
-    last, end = steps[-1], len(steps)
+    last = steps[-1]
+    end = len(steps)
     options = _passed_on(last, prop.partners[1:])
     if len(last.arguments) + len(last.keywords) != 1 + len(options):
         raise LookupError("an option may change what the inverse has to do")
@@ -215,7 +226,8 @@ def _inverse(steps: Sequence[Step], prop: Property) -> Claim:
 
 
 def _idempotence(steps: Sequence[Step], _property: Property) -> Claim:
-    last, end = steps[-1], len(steps)
+    last = steps[-1]
+    end = len(steps)
     # A method without arguments is applied to its result, and another one to its first argument.
     slot = 0
     if last.kind == METHOD and len(last.arguments) > 1:
@@ -240,7 +252,8 @@ def _arguments(steps: Sequence[Step], _property: Property) -> Claim:
 
 
 def _operator(steps: Sequence[Step], prop: Property) -> Claim:
-    last, end = steps[-1], len(steps)
+    last = steps[-1]
+    end = len(steps)
     left, right = last.arguments
     if right[0] != REF:
         raise LookupError("the operands are of different types")
@@ -257,7 +270,8 @@ def _operator(steps: Sequence[Step], prop: Property) -> Claim:
 def _model(steps: Sequence[Step], prop: Property) -> Claim:
     """Return the claim that a call does to an object what it does to a standard container."""
     *earlier, last = steps
-    end, model = len(earlier), prop.partners[0]
+    end = len(earlier)
+    model = prop.partners[0]
     modelled = last.with_slot(0, [REF, end])._replace(name=f"{model}.{last.attribute}")
     all_steps = [*earlier, Step(CALL, model, last.arguments[:1]), modelled, last]
     plain = short(model)

@@ -45,7 +45,8 @@ class Calls:
 
     def __init__(self, settings: FunctionSettings, prepared: NamedCode) -> None:
         """Import the code. Raise FarmError if that fails, or if it has nothing to call."""
-        self.settings, self._prepared = settings, prepared
+        self.settings = settings
+        self._prepared = prepared
         self.api = Api(settings.module, settings.own, is_whole=settings.is_package)
         self.is_single = not (settings.is_package or settings.methods)
         self.targets: Sequence[Member] = self._targets()
@@ -68,7 +69,8 @@ class Calls:
         return next((other for other in spellings if not self.skipped.covers(other.name)), member)
 
     def _targets(self) -> list[Member]:
-        settings, api = self.settings, self.api
+        settings = self.settings
+        api = self.api
         if settings.is_package:
             if not api.members and api.unimportable:
                 name, error = next(iter(api.unimportable.items()))
@@ -94,7 +96,8 @@ class Calls:
         """Return a method, followed by its class's constructor if it needs an instance."""
         path, _, attribute = self.settings.qualname.rpartition(".")
         class_name = self._add(path, owner, is_class=False)
-        members, name = self.api.members, f"{class_name}.{attribute}"
+        members = self.api.members
+        name = f"{class_name}.{attribute}"
         if inherited := self.api.member(name):
             members[name] = inherited
         if inspect.ismethod(method) or isinstance(
@@ -120,7 +123,8 @@ class Calls:
     def _flattened(self) -> Any:
         def stand_in() -> None: ...
 
-        plan, kind = self._prepared.function.plan, inspect.Parameter.POSITIONAL_ONLY
+        plan = self._prepared.function.plan
+        kind = inspect.Parameter.POSITIONAL_ONLY
         declared = [
             inspect.Parameter(f"{parameter.name}{index}", kind, annotation=parameter.hint)
             for index, parameter in enumerate(plan.parameters)
@@ -171,7 +175,8 @@ class Calls:
 
     def _add_caveats(self, program: Program) -> None:
         """Record what keeps a replay that has just passed from showing a fix."""
-        runner, step = self.runner, self.runner.current()
+        runner = self.runner
+        step = self.runner.current()
         if program.prop and properties.label(program.prop) in self.settings.false_properties:
             caveats.add(caveats.Kind.FALSE_PROPERTY, properties.label(program.prop))
         if step is None:

@@ -67,7 +67,8 @@ def subclass_name(base_name: str, taken: Container[str]) -> str:
     """Return the name for the next subclass of the class `MODULE:QUALNAME`."""
     short = re.split("[:.]", base_name)[-1]
     stem = f"My{short[:1].upper()}{short[1:]}"
-    name, number = stem, 1
+    name = stem
+    number = 1
     while name in taken:
         number += 1
         name = f"{stem}{number}"

@@ -165,7 +165,8 @@ def _walk(
     if root.is_file():
         yield root
         return
-    folders, count = [root], 0
+    folders = [root]
+    count = 0
     for folder in folders:
         try:
             with os.scandir(folder) as listing:

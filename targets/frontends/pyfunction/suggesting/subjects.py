@@ -186,7 +186,8 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
         nodes = list(_reached(node, statements, walk))
         methods = {it.name: it for it in node.body if isinstance(it, _Function)}
         function = methods.get("feed") if isinstance(node, ast.ClassDef) else node
-        arguments, required = [], 0
+        arguments = []
+        required = 0
         if function is not None:
             arguments = [*function.args.posonlyargs, *function.args.args][function is not node :]
             required = len(arguments) - len(function.args.defaults)

@@ -19,7 +19,8 @@ class Proxy:
     """The handler of client connections. `address` returns where the server listens."""
 
     def __init__(self, address: Callable[[], tuple[str, int]], recording: Recording) -> None:
-        self._address, self._recording = address, recording
+        self._address = address
+        self._recording = recording
         self._tasks: set[asyncio.Task[None]] = set()
         self.refused = 0
         """The number of connections that the server did not accept."""

@@ -29,7 +29,8 @@ class Session:
     """One run of a client. `is_interrupted` returns whether the user has asked to stop."""
 
     def __init__(self, server: Server, is_interrupted: Callable[[], bool]) -> None:
-        self._server, self._is_interrupted = server, is_interrupted
+        self._server = server
+        self._is_interrupted = is_interrupted
         self.recording = Recording()
         self.proxy = Proxy(self._address, self.recording)
         self.failures: list[str] = []

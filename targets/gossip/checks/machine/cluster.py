@@ -51,7 +51,9 @@ class Cluster:
         self.world = World(seed)
         self.errors = NodeErrors(self.world, subject.code, judges=judges_errors)
         self.members: list[SimulatedMember] = []
-        self._make, self._features, self._is_thorough = subject.make, subject.features, is_thorough
+        self._make = subject.make
+        self._features = subject.features
+        self._is_thorough = is_thorough
         self._is_users = subject.code is not None
         self._now_s = self.world.loop.time
         model = StoreModel if subject.features.map == OWNED else WrittenValues
@@ -114,7 +116,8 @@ class Cluster:
     def _step(self, name: str, *arguments: object) -> Iterator[None]:
         """Log a step that consists of others, which are not logged."""
         self._note(name, *arguments)
-        outer, self._is_in_step = self._is_in_step, True
+        outer = self._is_in_step
+        self._is_in_step = True
         try:
             yield
         finally:
@@ -287,11 +290,13 @@ class Cluster:
         Raise a violation if the nodes flood the network or a node returns a stale value.
         """
         self._note("run", round(seconds, 6), step_s)
-        left_s, network = seconds, self.world.network
+        left_s = seconds
+        network = self.world.network
         limit = self._features.max_rate * len(self.members)
         while left_s > 0.001:
             step_s = min(left_s, step_s)
-            datagrams, sent_bytes = network.datagrams, network.sent_bytes
+            datagrams = network.datagrams
+            sent_bytes = network.sent_bytes
             callbacks = self.world.loop.callbacks
             self.world.run(step_s)
             sent = network.datagrams - datagrams
@@ -317,7 +322,8 @@ class Cluster:
                         self.promises.look(member)
 
     def _must_fit_datagrams(self) -> None:
-        longest, limit = self.world.network.longest_bytes, self._features.max_datagram
+        longest = self.world.network.longest_bytes
+        limit = self._features.max_datagram
         with rules.FITS_DATAGRAM:
             if longest > limit:
                 raise Violation(
@@ -558,7 +564,8 @@ class Cluster:
         if was_impaired or self._is_thorough:
             self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
             self._noticed_s = self._now_s() + self._features.detects_within
-        self.late_s, self._impaired_s = 0.0, None
+        self.late_s = 0.0
+        self._impaired_s = None
         self.errors.is_disturbed = False
 
     def _watch(self, end_s: float) -> None:

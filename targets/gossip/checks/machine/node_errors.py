@@ -96,7 +96,8 @@ class Incident:
         effect = symptom.summary.removeprefix("gossip: ")
         symptom.summary = f"gossip: {self.summary}, and {effect}"
         symptom.detail = f"{self}; then {symptom.detail}"
-        symptom.args, symptom.facts = (f"{symptom.summary}: {symptom.detail}",), self
+        symptom.args = (f"{symptom.summary}: {symptom.detail}",)
+        symptom.facts = self
         return symptom
 
 
@@ -107,7 +108,8 @@ class NodeErrors:
         self.judges = judges
         self.is_disturbed = False
         """Whether the network may deliver duplicated, late or damaged messages now."""
-        self._world, self._code = world, code
+        self._world = world
+        self._code = code
         self._incidents: dict[int, Incident] = {}
         """The incidents by the identities of their exceptions, oldest first."""
         self._lines: dict[object, SourceLine | None] = {}
@@ -155,7 +157,8 @@ class NodeErrors:
     def _replace_repeat(self, new: Incident) -> None:
         """Keep only the latest of like incidents, because each traceback holds much memory."""
         key = (new.life, new.sender, new.site, new.is_provoked)
-        old, self._repeats[key] = self._repeats.get(key), new
+        old = self._repeats.get(key)
+        self._repeats[key] = new
         if old is None:
             return
         new.is_repeated = old.is_repeated = True

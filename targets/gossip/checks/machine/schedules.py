@@ -101,7 +101,8 @@ class WorstOrders(Clients):
         """
         if not self.can_write(one):
             return
-        writer, members = self.member(one), self.cluster.members
+        writer = self.member(one)
+        members = self.cluster.members
         away = members[self.target(one, other)]
         if much:
             self.cluster.fill(writer, range(150), 400)

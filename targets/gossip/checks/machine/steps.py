@@ -198,7 +198,8 @@ class Clients(Membership):
     ) -> None:
         """Write a key. Only an owned map gets large values and values that expire."""
         if self.features.map != OWNED:
-            size, ttl_s = 1, None
+            size = 1
+            ttl_s = None
         self.cluster.write(member, key, size, ttl_s)
 
     @precondition(lambda self: self.cluster.running)

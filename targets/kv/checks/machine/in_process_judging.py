@@ -83,7 +83,8 @@ class JudgedStore:
 
     @contextlib.contextmanager
     def _quietly(self) -> Iterator[None]:
-        was_quiet, self._is_quiet = self._is_quiet, True
+        was_quiet = self._is_quiet
+        self._is_quiet = True
         try:
             yield
         finally:

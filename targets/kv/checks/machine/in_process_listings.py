@@ -22,7 +22,8 @@ class Bounds(NamedTuple):
 
 def broken_bounds(name: str, result: Any, listed: Mapping[str, Listed]) -> Bounds | None:
     """Return the bounds for the result of `length`, `keys`, `values` or `items`, if it is wrong."""
-    least, most = sum(entry.is_certain for entry in listed.values()), len(listed)
+    least = sum(entry.is_certain for entry in listed.values())
+    most = len(listed)
     if name == "length":
         is_right = isinstance(result, int) and least <= result <= most
         return None if is_right else Bounds(least, most, {}, {})

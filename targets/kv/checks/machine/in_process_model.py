@@ -42,7 +42,9 @@ class Model:
     """
 
     def __init__(self, features: Features, now_s: Callable[[], float], longest: int = 0) -> None:
-        self._features, self._now_s, self._longest = features, now_s, longest
+        self._features = features
+        self._now_s = now_s
+        self._longest = longest
         self._largest_written = 0
         self._traces: dict[str, set[str]] = {}
         """The values of each key that a lazy store may still list after they have expired."""
@@ -112,7 +114,8 @@ class Model:
     def hold(self, key: str, value: str, *, is_certain: bool = True) -> None:
         """Record a write, or one that may have happened. A full store may then evict a key."""
         if is_certain:
-            self.held[key], self._traces[key] = value, {value}
+            self.held[key] = value
+            self._traces[key] = {value}
         else:
             self.held[key] = max(value, self.held.get(key, ""), key=len)
             self._traces.setdefault(key, set()).add(value)

@@ -79,7 +79,8 @@ def written(
 
 def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]]:
     """Return the setting with the server's bytes, and the turns that read them."""
-    options, usual = dialog.options, connection_options(Options())
+    options = dialog.options
+    usual = connection_options(Options())
     given = {key: one for key, one in connection_options(options).items() if usual.get(key) != one}
     server = ReplayingServer(dialog)
     recorder = Recorder(server)
@@ -130,7 +131,8 @@ def _turns(reply: scan.Reply, options: Options) -> Iterator[_Turn]:
         is_error = any(isinstance(result, scan.Failed) for result in reply.results)
         yield _Turn(["connection.ping(reconnect=False)"], is_error)
         return
-    fetch, start = _rows(options), 'cursor.execute("SELECT a FROM t")'
+    fetch = _rows(options)
+    start = 'cursor.execute("SELECT a FROM t")'
     if not reply.complete:
         yield _Turn([start, fetch, f"while cursor.nextset():\n    {fetch}"])
     for result in reply.results[: 1 if options.command == "early" else None]:
@@ -171,7 +173,8 @@ def _until_error(setting: Setting, calls: list[str]) -> list[str]:
 def _for_answer(
     setting: Setting, turns: Sequence[_Turn], wrong: WrongAnswer, options: Options
 ) -> tuple[str, Script]:
-    earlier, last = [*_tolerating_errors(turns[: wrong.position])], turns[wrong.position].statements
+    earlier = [*_tolerating_errors(turns[: wrong.position])]
+    last = turns[wrong.position].statements
     setting = dataclasses.replace(setting, statements=(*setting.statements, *earlier))
     wanted = wrong.wanted
     if wanted.code is not None:
@@ -186,7 +189,8 @@ def _for_answer(
     field, call = _PARTS.get(wrong.part, ("rows", _rows(options)))
     value = getattr(wanted, field)
     if field == "rows":
-        last, value = [one for one in last if one != call], [*(value or ())]
+        last = [one for one in last if one != call]
+        value = [*(value or ())]
     calls = [*last, call]
     return _source(value), setting.script(calls, [*last, f"assert {call} == {_source(value)}"])
 

@@ -36,7 +36,8 @@ _OPTIONS: Final = {
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify a dialog by the protocol and by its values."""
-    dialog, violation = failed.subject.read(failed.data), failed.violation
+    dialog = failed.subject.read(failed.data)
+    violation = failed.violation
     rule = None
     if violation is not None and not violation.rule:
         rule = rules.CHUNKS if failed.check == "split" else rules.REPLIES
@@ -54,7 +55,8 @@ def _is_valid(dialog: Dialog, subject: Implementation) -> bool:
 def explain(failed: FailedCase) -> Explanation:
     """Return PyMySQL's calls for the simplest dialog that fails alike."""
     subject: Implementation = failed.subject
-    dialog, error = subject.read(failed.data), failed.error
+    dialog = subject.read(failed.data)
+    error = failed.error
     is_valid = _is_valid(dialog, subject)
 
     def fails(other: Dialog) -> bool:

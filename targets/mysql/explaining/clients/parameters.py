@@ -196,7 +196,8 @@ def _right_statements(case: EscapeInput) -> list[bytes]:
         texts = encoded(str.__str__(leaf) if isinstance(leaf, str) else str(leaf), case.charset)
     else:
         return []
-    lexer, found = Lexer(case.charset, case.backslash_escapes), []
+    lexer = Lexer(case.charset, case.backslash_escapes)
+    found = []
     for text in sorted(texts):
         for spelling in _spellings(text):
             with contextlib.suppress(Wrong):

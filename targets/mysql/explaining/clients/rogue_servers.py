@@ -23,7 +23,8 @@ from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 def explain(failed: FailedCase) -> Explanation:
     """Return the shortest exchange in which the client leaks a secret or mixes up answers."""
-    violation, leaked = failed.violation, failed.facts
+    violation = failed.violation
+    leaked = failed.facts
     if violation is None or not isinstance(leaked, bytes | str) or not is_repeatable(violation):
         return Explanation(function="pymysql.Connection")
 

@@ -20,7 +20,8 @@ _NULL: Final = b"\xfb"
 
 def simpler(dialog: Dialog) -> Iterator[Dialog]:
     """Yield dialogs with fewer options, replies, results, columns, rows or bytes."""
-    options, packets = dialog.options, dialog.packets
+    options = dialog.options
+    packets = dialog.packets
     if options.own_start or options.numbered:
         usual = dataclasses.replace(options, own_start=False, numbered=False)
         plain = [dataclasses.replace(one, fourth=0) for one in packets]

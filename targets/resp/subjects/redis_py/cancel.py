@@ -101,7 +101,8 @@ class _Server:
     async def _answer(self, writer: asyncio.StreamWriter, words: list[bytes]) -> None:
         reply = _reply(words)
         if words[:1] == [b"ECHO"] and self.hold_at is not None:
-            given, self.hold_at = min(self.hold_at, len(reply)), None
+            given = min(self.hold_at, len(reply))
+            self.hold_at = None
             writer.write(reply[:given])
             self.seen.set()
             await self.go_on.wait()

@@ -170,7 +170,8 @@ def check(data: bytes, clients: Clients) -> None:
     if answer is None:
         return
     name, command, draw = answer
-    base, change = draw.integer(0, len(WAYS) - 1), draw.choice(CHANGES)
+    base = draw.integer(0, len(WAYS) - 1)
+    change = draw.choice(CHANGES)
     error = draw.choice(ERRORS) if draw.chance(0.08) else ""
     pushes = (draw.choice(PUSHES),) if draw.chance(0.15) else ()
     exchange = command(draw)
@@ -311,7 +312,8 @@ def _require_error(clients: Clients, case: Case, way: Way) -> None:
 
 def _require_whole(clients: Clients, case: Case, read: Read) -> None:
     """Raise Violation unless the value has the documented type and all the data of the reply."""
-    exchange, value = case.exchange, read.value
+    exchange = case.exchange
+    value = read.value
 
     def violation(summary: str, detail: str, *, key: str, lost: Sequence[object] = ()) -> Violation:
         _note_reply(clients, case, read.way)

@@ -22,7 +22,8 @@ class IntervalJob(Job):
     def __init__(self, interval_s: int, features: Features, now_s: float, *, waits: bool) -> None:
         """With `waits`, the first run comes after one interval."""
         super().__init__(features, now_s)
-        self._interval_s, self._added_s = interval_s, now_s
+        self._interval_s = interval_s
+        self._added_s = now_s
         self._dues = self._counted_from(now_s) if waits else self._first_dues()
         self._optional_until_s = -math.inf
         """The time up to which a pause or a restart has allowed runs to be dropped."""
@@ -80,7 +81,9 @@ class IntervalJob(Job):
 
     def settle(self, runs: int) -> None:
         """Record a tick at which the job ran this often."""
-        now_s, missed, later = self.until_s, self.features.missed, set[float]()
+        now_s = self.until_s
+        missed = self.features.missed
+        later = set[float]()
         for due_s in self._dues:
             fewest, most = self._bounds_of(due_s)
             if not fewest <= runs <= most:
@@ -133,7 +136,8 @@ class IntervalJob(Job):
         return max(int((until_s - due_s) // self._interval_s) + 1, 0)
 
     def _bounds_of(self, due_s: float) -> tuple[int, int]:
-        missed, grace_s = self.features.missed, self.features.grace
+        missed = self.features.missed
+        grace_s = self.features.grace
         most = self._count(due_s, self.until_s)
         must_run = most > 0 and due_s > self._optional_until_s
         if missed == "once":

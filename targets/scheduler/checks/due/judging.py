@@ -30,7 +30,10 @@ class WrongRunsError(Exception):
         self, rule: Rule, violation: Violation, job: Job | None, look_s: float | None = None
     ) -> None:
         super().__init__(violation)
-        self.rule, self.violation, self.job, self.look_s = rule, violation, job, look_s
+        self.rule = rule
+        self.violation = violation
+        self.job = job
+        self.look_s = look_s
 
 
 class Judge:
@@ -81,7 +84,8 @@ class Judge:
 
     def between_ticks(self, runs: Sequence[Run], now_s: float) -> None:
         """Judge the runs that timers have made up to a time, or that a call has made at once."""
-        ignored, self.ignored = self.ignored, ""
+        ignored = self.ignored
+        self.ignored = ""
         for run in runs:
             if run.name != ignored:
                 self._judge(run)
@@ -92,7 +96,8 @@ class Judge:
         self.advance(now_s)
 
     def _judge(self, run: Run) -> None:
-        name, at_s = run.name, run.at_s
+        name = run.name
+        at_s = run.at_s
         self._require_active(name, look_s=at_s + _MARGIN_S)
         job = self.jobs[name]
         if self._has_timers:

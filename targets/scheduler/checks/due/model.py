@@ -31,7 +31,8 @@ class Slot(NamedTuple):
 
 def slots(expression: str, zone: str, features: Features, after_s: float) -> Iterator[Slot]:
     """Yield the slots after a time in order. Those that a clock change affects are optional."""
-    schedule, after = schedule_of(expression, features), moment_of(after_s, zone)
+    schedule = schedule_of(expression, features)
+    after = moment_of(after_s, zone)
     info = None if zone == "UTC" else after.tzinfo
     margin = _LONGEST_CHANGE if info else datetime.timedelta(0)
     low = after.replace(tzinfo=None, fold=0) - margin
@@ -245,7 +246,8 @@ class CronJob(_SlotJob):
 
     def __init__(self, expression: str, zone: str, features: Features, now_s: float) -> None:
         super().__init__(features, now_s)
-        self.expression, self.zone = expression, zone
+        self.expression = expression
+        self.zone = zone
         first = next(self.slots_after(now_s - 60))
         if first.at_s == now_s:
             self.pending.append(Slot(first.at_s, is_required=False))
@@ -279,7 +281,8 @@ class OneOffJob(_SlotJob):
             self.missed = ""
         if due_s <= now_s:
             self.pending.append(Slot(due_s, is_required=False))
-            self._unsaved, self.is_present = 1, False
+            self._unsaved = 1
+            self.is_present = False
 
     @property
     def has_future(self) -> bool:
@@ -309,7 +312,8 @@ class InvalidJob(_SlotJob):
 
     def __init__(self, features: Features, now_s: float, *, is_impossible: bool) -> None:
         super().__init__(features, now_s)
-        self.is_judged, self.is_present = is_impossible, False
+        self.is_judged = is_impossible
+        self.is_present = False
 
     @property
     def has_future(self) -> bool:

@@ -38,7 +38,9 @@ class ValidNextTimes(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.log = Log()
-        self.expression, self.zone, self.answer_s = "* * * * *", "UTC", 0.0
+        self.expression = "* * * * *"
+        self.zone = "UTC"
+        self.answer_s = 0.0
 
     @rule(data=st.data())
     def ask(self, data: st.DataObject) -> None:
@@ -58,12 +60,14 @@ class ValidNextTimes(RuleBasedStateMachine):
 
     def check(self, after_s: float) -> None:
         """Raise a violation unless the subject returns the first match after this time."""
-        after, name = moment_of(after_s, self.zone), self.parts.names["next_time"]
+        after = moment_of(after_s, self.zone)
+        name = self.parts.names["next_time"]
         when = text_of(after_s, self.zone) + ("" if self.zone == "UTC" else f" in {self.zone}")
         portable_expressions.note_features(self.expression, self.zone)
         rules.NEXT_TIME.count()
         self.log.add("next_time", after_s, self.expression, self.zone)
-        call, outcome = f"{name}({self.expression!r})", ""
+        call = f"{name}({self.expression!r})"
+        outcome = ""
         try:
             answer = self.answer(after)
             outcome = f" returns {answer and text_of(answer.timestamp(), self.zone)}"
@@ -95,7 +99,8 @@ class ValidNextTimes(RuleBasedStateMachine):
     def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
         """Return whether the oracle of the check `next` accepts an answer."""
         dialect = portable_expressions.dialect_of(self.parts.features)
-        question, reading = Question(self.expression, after), read(self.expression, dialect)
+        question = Question(self.expression, after)
+        reading = read(self.expression, dialect)
         try:
             follow(question, reading, (answer,), dialect, ("next", True))
         except Violation:
@@ -134,7 +139,9 @@ class NextTimes(ValidNextTimes):
 
     def check_invalid(self, after_s: float, expression: str) -> None:
         """Raise the error of an accident, or a violation if an impossible expression is due."""
-        self.expression, self.zone, self.answer_s = expression, "UTC", 0.0
+        self.expression = expression
+        self.zone = "UTC"
+        self.answer_s = 0.0
         if self.parts.features.validates:
             depends_on("validates")
         rules.IMPOSSIBLE.count()

@@ -231,7 +231,8 @@ class Steps(RuleBasedStateMachine):
         now_s = self.timeline.time()
         self.log.add("run_due", now_s)
         runs: collections.Counter[str] = collections.Counter()
-        is_complete, repeats = False, 0
+        is_complete = False
+        repeats = 0
         while not is_complete and repeats <= self._backlog + len(NAMES):
             try:
                 runs.update(self._call("run_due", (), moment_of(now_s)))

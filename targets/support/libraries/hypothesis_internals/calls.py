@@ -77,7 +77,8 @@ class DirectData(_Unrecorded):
         self.__dict__ = fields = blank.fields.copy()
         for name, container in blank.containers:
             fields[name] = container.copy()
-        self._source, self._body = source, body
+        self._source = source
+        self._body = body
         self._shared_data_strategy = _Interactive(self)
 
     @property

@@ -119,7 +119,8 @@ def steps_of(machine_class: Any) -> list[Any]:
         state = machine_class.setup_state()
         return [*state.rules, *state.initializers, *state.invariants]
     if hasattr(machine_class, "rules"):
-        rules, initializers = machine_class.rules(), machine_class.initialize_rules()
+        rules = machine_class.rules()
+        initializers = machine_class.initialize_rules()
         return [*rules, *initializers, *machine_class.invariants()]
     return []
 

@@ -46,7 +46,8 @@ def definition_of(state: Any) -> Definition | None:
     names = closure_of(state.test)
     if "state_machine_factory" not in names or state.test.__module__ != stateful.__name__:
         return None
-    settings, factory = names["settings"], names["state_machine_factory"]
+    settings = names["settings"]
+    factory = names["state_machine_factory"]
     return Definition(factory, settings, names["_min_steps"] + 1, settings.stateful_step_count)
 
 

@@ -49,7 +49,8 @@ class Scripting(Protocol):
 
 def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None]) -> Explanation:
     """Return the explanation. Only two calls with one switch between them have a script."""
-    plan, spelled = race.plan, race.contest.spelled
+    plan = race.plan
+    spelled = race.contest.spelled
     calls = plan.concurrent_and_after
     method = spelled(race.interrupted).partition("(")[0] if race.interrupted else ""
     script = None
@@ -102,7 +103,8 @@ def _expected(race: Race) -> str:
         return "both calls end"
     if race.raised_by is not None:
         return "no such exception, which neither order of the calls raises"
-    positions, calls = _evidence(race), race.plan.concurrent_and_after
+    positions = _evidence(race)
+    calls = race.plan.concurrent_and_after
     names = " and ".join(race.contest.spelled(calls[position]) for position in positions)
     orders = (" and ".join(_word(order[at]) for at in positions) for order in race.allowed)
     return f"{', or '.join(dict.fromkeys(orders))} from {names}"
@@ -118,7 +120,9 @@ class _Writer:
     """The writer of a race between two calls."""
 
     def __init__(self, race: Race, scripting: Scripting) -> None:
-        self._race, self._scripting, self._course = race, scripting, race.played.course
+        self._race = race
+        self._scripting = scripting
+        self._course = race.played.course
         self._is_asynchronous = race.contest.is_asynchronous
         self._positions = () if self._course.stuck else _evidence(race)
         self._earlier = [
@@ -169,7 +173,8 @@ class _Writer:
 
     def _callers(self) -> tuple[list[str], list[str]]:
         """Return the statements that both calls need, and a function or an awaitable for each."""
-        statements, callers = [], []
+        statements = []
+        callers = []
         for name, (*before, call) in zip(("first", "second"), self._lines, strict=False):
             statements += before
             if self._is_asynchronous and call.startswith("await "):
@@ -271,12 +276,11 @@ class _Writer:
         if (position := race.raised_by) is not None:
             name = literal(_value(race.played.outcomes[position]))
             return f"results[{self._index(position)}] != {name}"
-        terms, columns = [], []
+        terms = []
+        columns = []
         for position in self._positions:
-            term, column = (
-                f"results[{self._index(position)}]",
-                [it[position] for it in race.allowed],
-            )
+            term = f"results[{self._index(position)}]"
+            column = [it[position] for it in race.allowed]
             seen = [order[position] for order in self._all_outcomes]
             if UNCOMPARED in seen:  # only whether it raises an exception can be compared
                 error = next((it for it in seen if isinstance(it, Raised)), None)

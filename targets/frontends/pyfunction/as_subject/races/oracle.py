@@ -123,7 +123,8 @@ def reduced(race: Race) -> Race:
     """Return the same race with the fewest calls, and with a switch that is easy to show."""
     if race.played.course.stuck:
         return _narrowed(race)
-    key, needed = race.key, max(len(race.played.course.switches), 1)
+    key = race.key
+    needed = max(len(race.played.course.switches), 1)
     race = dataclasses.replace(
         race, plan=dataclasses.replace(race.plan, gaps=race.plan.gaps[:needed])
     )
@@ -145,7 +146,8 @@ def _complexity(race: Race) -> tuple[int, ...]:
     course = race.played.course
     if not course.switches:
         return (0,)
-    spot, depth = course.switches[0].spot, course.switches[0].depth
+    spot = course.switches[0].spot
+    depth = course.switches[0].depth
     is_within_line = spot is not None and spot.offset is not None
     return len(course.switches), course.has_blocked, spot is None, is_within_line, depth
 

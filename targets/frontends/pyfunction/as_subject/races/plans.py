@@ -76,13 +76,16 @@ def plans(
 
     @st.composite
     def drawn(draw: st.DrawFn) -> Plan:
-        earlier, gap, one = draw(before), draw(_FIRST_GAPS), draw(call)
+        earlier = draw(before)
+        gap = draw(_FIRST_GAPS)
+        one = draw(call)
         # Many races are between two calls that read and then write the same thing.
         other = one if draw(_RARELY) else draw(call)
         if not draw(_RARELY):  # most races need two calls and one switch, which cost the least
             return Plan(earlier, (one,), (other,), gaps=(gap,))
         more = st.lists(call, max_size=1)
-        first, second = (*draw(more), one), (other, *draw(more))
+        first = (*draw(more), one)
+        second = (other, *draw(more))
         return Plan(earlier, first, second, gaps=(gap, *draw(_LATER_GAPS)))
 
     return drawn()

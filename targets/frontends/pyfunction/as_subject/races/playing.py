@@ -67,7 +67,8 @@ def serial_outcomes(contest: Contest, plan: Plan) -> list[Outcomes]:
 
 def with_switches(contest: Contest, plan: Plan, gaps: Sequence[int]) -> Played:
     """Play the plan with chosen switches."""
-    is_own, threads_before = contest.code.is_own, set(threading.enumerate())
+    is_own = contest.code.is_own
+    threads_before = set(threading.enumerate())
     with _begun(contest, plan) as game:
         if contest.is_asynchronous:
             calls = game.callers(game.call_in_task)
@@ -169,7 +170,8 @@ class _Game:
         return self.played
 
     def _outcome(self, position: int) -> object:
-        result, operation = self.played.results.get(position), self.operations[position]
+        result = self.played.results.get(position)
+        operation = self.operations[position]
         if position in self.failed:
             return Raised(type(result).__name__)
         is_compared = operation.name in self.contest.compared and type(result) in _PLAIN

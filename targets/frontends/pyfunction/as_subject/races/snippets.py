@@ -73,10 +73,12 @@ def for_tasks() -> tuple[str, ...]:
 
 def switching(spot: Spot, second: str) -> list[str]:
     """Return the statements after which the next call is interrupted by the function `second`."""
-    place, is_there = f"({literal(spot.function)}, {spot.line})", "frame.f_lineno"
+    place = f"({literal(spot.function)}, {spot.line})"
+    is_there = "frame.f_lineno"
     opcodes = []
     if spot.offset is not None:  # the switch is within a line
-        place, is_there = f"({literal(spot.function)}, {spot.offset})", "frame.f_lasti"
+        place = f"({literal(spot.function)}, {spot.offset})"
+        is_there = "frame.f_lasti"
         opcodes = ["frame.f_trace, frame.f_trace_opcodes = switch, True"]
     actions = [
         "sys.settrace(None)",

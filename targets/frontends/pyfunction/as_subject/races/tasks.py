@@ -29,7 +29,8 @@ class Tasks:
     """One run. `gaps` has the number of suspensions that pass before each switch."""
 
     def __init__(self, is_own: Callable[[object], bool], gaps: Sequence[int]) -> None:
-        self._is_own, self._gaps = is_own, list(gaps)
+        self._is_own = is_own
+        self._gaps = list(gaps)
         self._passed = 0
         self._turns = (asyncio.Event(), asyncio.Event())
         self._running: dict[int, tuple[int, Coroutine[Any, Any, None]]] = {}
@@ -73,7 +74,8 @@ class Tasks:
                 awaited = coroutine.send(None) if error is None else coroutine.throw(error)
             except StopIteration:
                 return
-            is_held, error = self._switches(number), None
+            is_held = self._switches(number)
+            error = None
             try:
                 yield awaited
                 if is_held:

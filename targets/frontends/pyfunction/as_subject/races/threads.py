@@ -82,7 +82,8 @@ def _is_at_write(frame: FrameType) -> bool:
 
     Instrumented code counts branches in attributes of its constants, which a replay does not.
     """
-    instructions, offset = frame.f_code.co_code, frame.f_lasti
+    instructions = frame.f_code.co_code
+    offset = frame.f_lasti
     if instructions[offset] == dis.opmap["STORE_ATTR"]:
         return instructions[offset - 2] not in (dis.opmap["LOAD_CONST"], dis.EXTENDED_ARG)
     return instructions[offset] in _STORES
@@ -115,7 +116,8 @@ class _Caller:
     """The state of one thread."""
 
     def __init__(self, number: int, calls: Calls) -> None:
-        self.number, self.calls = number, calls
+        self.number = number
+        self.calls = calls
         self.call = 0
         self.points = 0
         self.gate = _Signal()
@@ -148,7 +150,8 @@ class Threads:
     def __init__(
         self, is_own: Callable[[object], bool], gaps: Sequence[int], *, has_workers: bool
     ) -> None:
-        self._is_own, self._gaps = is_own, list(gaps)
+        self._is_own = is_own
+        self._gaps = list(gaps)
         self._passed = self._in_turn = 0
         self._turn = 0
         self._is_over = False
@@ -186,12 +189,14 @@ class Threads:
 
     def _wait_for_end(self) -> list[_Caller]:
         """Wait until both threads have ended. Return those that are in a deadlock instead."""
-        waited_s, points = 0.0, -1
+        waited_s = 0.0
+        points = -1
         while not all(caller.is_done for caller in self._callers):
             if self._ended.wait(_WATCH_S):
                 continue
             running = [each for each in self._callers if each.has_begun and not each.is_done]
-            before, points = points, sum(caller.points for caller in self._callers)
+            before = points
+            points = sum(caller.points for caller in self._callers)
             is_still = before == points and all(map(self._is_stuck, running))
             waited_s = waited_s + _WATCH_S if is_still else 0
             if waited_s >= DEADLOCK_S:
@@ -293,13 +298,15 @@ class Threads:
             return
         if is_chosen:
             line = SourceLine.of(frame, frame.f_lineno, Part.SWITCH)
-            exact, depth = spot if is_first_visit else None, len(self._frames_of(caller))
+            exact = spot if is_first_visit else None
+            depth = len(self._frames_of(caller))
             self._course.switches.append(Pause(caller.number, caller.call, line, exact, depth))
         self._give_turn(other)
         self._wait_for_turn(caller)
 
     def _give_turn(self, caller: _Caller) -> None:
-        self._turn, self._in_turn = caller.number, 0
+        self._turn = caller.number
+        self._in_turn = 0
         caller.has_begun = True
         caller.gate.send()
 

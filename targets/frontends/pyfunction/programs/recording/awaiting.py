@@ -35,7 +35,8 @@ class Awaitables:
         """Return what the test gets in place of an awaitable result."""
         if type(result) is CoroutineType:
             coroutine: Any = _observed(result, listener)
-            coroutine.__name__, coroutine.__qualname__ = result.__name__, result.__qualname__
+            coroutine.__name__ = result.__name__
+            coroutine.__qualname__ = result.__qualname__
             return coroutine
         if hasattr(type(result), "add_done_callback"):
             result.add_done_callback(functools.partial(_future_ended, listener))

@@ -22,7 +22,9 @@ from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 _MAKEFILES: Final = ("Makefile", "makefile", "GNUmakefile")
 FILES: Final = (*pytest_settings.FILES, "tox.toml", *_MAKEFILES)
 """The files in a project's root that may change its test command."""
-PYTEST, UNITTEST, DJANGO = "pytest", "unittest", "django"
+PYTEST = "pytest"
+UNITTEST = "unittest"
+DJANGO = "django"
 _MODULES: Final = {"pytest": PYTEST, "py.test": PYTEST, "django-admin": DJANGO}
 """The module that each installed program runs."""
 _PYTHON: Final = re.compile(r"python[\d.]*|\{env_?python\}|\$[({]PYTHON[)}]")

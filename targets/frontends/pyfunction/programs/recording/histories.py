@@ -36,8 +36,10 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
 
 MOST_STEPS: Final = 24
 """The length of a history from which on further changes of an object are not recorded."""
-MOST_OBJECTS, MOST_SEARCHED = 20_000, 400
-MOST_PARTS, MOST_RECENT = 30, 12
+MOST_OBJECTS = 20_000
+MOST_SEARCHED = 400
+MOST_PARTS = 30
+MOST_RECENT = 12
 """The numbers of a container's items, and of the latest results, in which an object is sought."""
 THOROUGH_FACTOR: Final = 10
 """The multiple of the limits of that search for an edited test, whose calls matter most."""
@@ -58,7 +60,8 @@ class Histories:
     """All recorded steps. Their references are indexes into this one list."""
 
     def __init__(self, api: Api, is_thorough: Callable[[], bool]) -> None:
-        self._api, self._is_thorough = api, is_thorough
+        self._api = api
+        self._is_thorough = is_thorough
         self._steps: list[Step] = []
         self._needs: list[set[int]] = []
         self._origins: dict[int, _Origin] = {}
@@ -78,7 +81,8 @@ class Histories:
 
     def add(self, kind: str, name: str, arguments: Any, keywords: dict[str, Any]) -> int:
         """Add the step for a call, and return its index. Raise UnrecordableError if it has none."""
-        outer, self._used = self._used, set()
+        outer = self._used
+        self._used = set()
         try:
             values = [encode(thing, self._value) for thing in arguments]
             named = {key: encode(thing, self._value) for key, thing in keywords.items()}
@@ -99,7 +103,8 @@ class Histories:
 
     def returned(self, index: int, receiver: Any, result: Any) -> None:
         """Record the outcome of a step. `receiver` is None unless it called a method."""
-        step, origin = self._steps[index], self._origins.get(id(receiver))
+        step = self._steps[index]
+        origin = self._origins.get(id(receiver))
         if origin is not None:
             attributes = _attributes(receiver)
             has_changed = step.kind == SET or step.attribute.startswith(("pop", "__next", "read"))
@@ -173,7 +178,8 @@ class Histories:
         return self._subclasses[kind]
 
     def _add_assignments(self, origin: _Origin) -> None:
-        before, origin.attributes = origin.attributes, _attributes(origin.thing)
+        before = origin.attributes
+        origin.attributes = _attributes(origin.thing)
         owner = substitutes.base_name(type(origin.thing), self._api)
         if owner is None or isinstance(origin.thing, type):
             return

@@ -60,7 +60,8 @@ class PytestRun:
     """One start of pytest. The methods for its hooks make it a plugin."""
 
     def __init__(self, schedule: Schedule, root: pathlib.Path) -> None:
-        self._schedule, self._root = schedule, root
+        self._schedule = schedule
+        self._root = root
         self.fatal: BaseException | None = None
         """The error that has ended pytest."""
         self.unknown_options: list[str] = []
@@ -201,7 +202,8 @@ class PytestRun:
         ]
         with schedule.in_own_folder():
             for test, following in schedule.in_turns(tests):
-                self._outcome, self._error = Outcome.PASSED, None
+                self._outcome = Outcome.PASSED
+                self._error = None
                 try:
                     # With the next item, pytest keeps the fixtures that both share.
                     with schedule.test_limit() as limit:
@@ -209,7 +211,8 @@ class PytestRun:
                             item=test.item, nextitem=following.item if following else None
                         )
                 except (Overdue, Exception) as error:  # a plugin may raise anything
-                    self._outcome, self._error = Outcome.FAILED, error
+                    self._outcome = Outcome.FAILED
+                    self._error = error
                 if limit.has_expired or isinstance(self._error, Overdue):
                     self._outcome = Outcome.INTERRUPTED
                 schedule.end(test, self._outcome, self._error)
@@ -239,7 +242,8 @@ class _FileFilter:
 
         if not isinstance(collector, pytest.File) or isinstance(collector, pytest.Package):
             return None
-        schedule, now_s = self._schedule, own_time.now_s()
+        schedule = self._schedule
+        now_s = own_time.now_s()
         self._until_s = min(self._until_s, now_s + schedule.half_s)
         file = str(getattr(collector, "path", None) or collector.fspath)
         if schedule.wants_file(file):

@@ -36,7 +36,9 @@ class UnittestHooks:
     """
 
     def __init__(self, schedule: Schedule, root: pathlib.Path, *, takes_functions: bool) -> None:
-        self._schedule, self._root, self._takes_functions = schedule, root, takes_functions
+        self._schedule = schedule
+        self._root = root
+        self._takes_functions = takes_functions
         self._restoring = contextlib.ExitStack()
 
     def install(self) -> None:
@@ -95,7 +97,8 @@ class _ScheduledSuite(unittest.TestSuite):
 
     def __init__(self, schedule: Schedule, tests: list[Planned]) -> None:
         super().__init__()
-        self._schedule, self._result = schedule, _Result(schedule)
+        self._schedule = schedule
+        self._result = _Result(schedule)
         self._turns = schedule.in_turns(tests)
         self._current: Planned | None = None
 
@@ -117,7 +120,8 @@ class _ScheduledSuite(unittest.TestSuite):
             self._end_test()
 
     def _end_test(self) -> None:
-        test, self._current = self._current, None
+        test = self._current
+        self._current = None
         if test is not None:
             self._schedule.end(test, *self._result.take())
 

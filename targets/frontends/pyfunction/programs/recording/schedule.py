@@ -78,8 +78,10 @@ class Schedule:
     def __init__(
         self, recorder: Recorder, install: Callable[[], object], until_s: float, wishes: Wishes
     ) -> None:
-        self.recorder, self.wishes = recorder, wishes
-        self._install, self._until_s = install, until_s
+        self.recorder = recorder
+        self.wishes = wishes
+        self._install = install
+        self._until_s = until_s
         self._folder = os.getcwd()  # noqa: PTH109 - it is only handed back to `os`
         self.half_s = max(self.left_s / 2, 1.0)
         """The time for collecting, and the least time that is then left for running."""
@@ -99,7 +101,8 @@ class Schedule:
 
     def begin_collecting(self) -> None:
         """Start to record, because the project's own set-up is done."""
-        was_paused, self.recorder.is_paused = self.recorder.is_paused, True
+        was_paused = self.recorder.is_paused
+        self.recorder.is_paused = True
         if was_paused:
             self._install()
         self.recorder.is_paused = False  # tables of test cases often hold objects
@@ -147,7 +150,8 @@ class Schedule:
         waiting = self._groups(tests)
         while waiting and self.left_s > 0:
             until_s = own_time.now_s() + self.left_s / len(waiting)
-            group, is_last = waiting.popleft(), False
+            group = waiting.popleft()
+            is_last = False
             while not is_last:
                 test = group.popleft()
                 is_last = not group or own_time.now_s() > until_s

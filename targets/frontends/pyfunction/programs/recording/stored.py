@@ -16,7 +16,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 
 FORMAT: Final = 3
-TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
+TESTS = "tests"
+EXAMPLES = "examples"
+EDITED = "edited tests"
 """The origins of calls. The last is for passing tests that a change has added or edited."""
 
 

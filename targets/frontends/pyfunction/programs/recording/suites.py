@@ -40,10 +40,12 @@ class Suite:
 
     def run(self, candidates: Sequence[Command], root: pathlib.Path) -> None:
         """Try the commands until one finds tests, and write a line for each problem."""
-        schedule, first_errors = self._schedule, None
+        schedule = self._schedule
+        first_errors = None
         for command in candidates:
             schedule.command = str(command)
-            schedule.load_errors, schedule.loaded_files = [], 0
+            schedule.load_errors = []
+            schedule.loaded_files = 0
             with contextlib.chdir(root):
                 error = self._run(command, root)
             self._recorder.is_paused = True
@@ -132,7 +134,8 @@ class Suite:
     def _report_tests(self) -> None:
         """Report the tests that have failed or had no time, and write the final totals."""
         schedule = self._schedule
-        passed, failed = schedule.outcomes[Outcome.PASSED], schedule.outcomes[Outcome.FAILED]
+        passed = schedule.outcomes[Outcome.PASSED]
+        failed = schedule.outcomes[Outcome.FAILED]
         is_sample = schedule.wishes.most_tests is not None
         if schedule.errors and (failed >= passed or is_sample):
             ((usual, _),) = schedule.errors.most_common(1)
@@ -145,7 +148,8 @@ class Suite:
                 f"some calls of the edited tests, such as one of {names[0]}, are not compared, "
                 "because their objects cannot be made again"
             )
-        uncollected, late = schedule.uncollected_files, schedule.late_tests
+        uncollected = schedule.uncollected_files
+        late = schedule.late_tests
         if uncollected and not is_sample:
             self._report(
                 f"{uncollected:,} of {uncollected + schedule.loaded_files:,} test files were not "

@@ -50,7 +50,8 @@ def limited(seconds: float) -> Iterator[Limit]:
 
     The limit of an outer block is suspended, and starts anew afterwards.
     """
-    limit, depth = Limit(seconds), len(_nested)
+    limit = Limit(seconds)
+    depth = len(_nested)
     _nested.append(limit)
     try:
         limit.start()

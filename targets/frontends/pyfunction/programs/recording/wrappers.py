@@ -40,9 +40,11 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.histories import MOST_PARTS, Histories
 
-USUAL_CALLS, MOST_CALLS = 120, 400
+USUAL_CALLS = 120
+MOST_CALLS = 400
 """The number of calls of one callable from which on only samples are kept, and none at all."""
-MOST_BYTES, MOST_PROGRAM_BYTES = 12 << 20, 1 << 18
+MOST_BYTES = 12 << 20
+MOST_PROGRAM_BYTES = 1 << 18
 MOST_SPARE_BYTES: Final = 4 << 20
 LOOP: Final = 40
 """The number of calls of one callable in a test from which on they are sampled, as a loop."""
@@ -50,7 +52,8 @@ EDITED_LOOP: Final = 1000
 """The value of `LOOP` in an edited test, where the change may be the last row of a long table."""
 _CONSTRUCTORS: Final = ("__init__", "__new__")
 _INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
-_CLASS, _FUNCTION = "class", "function"
+_CLASS = "class"
+_FUNCTION = "function"
 
 
 @dataclasses.dataclass(slots=True)
@@ -71,7 +74,8 @@ class Recorder:
     """The recorder of one process. `blocks` returns the number of attempts blocked so far."""
 
     def __init__(self, write: Callable[[bytes], object], blocks: Callable[[], int]) -> None:
-        self.write, self._blocks = write, blocks
+        self.write = write
+        self._blocks = blocks
         self.is_paused = True
         """Whether no test is running, or the package or the recorder itself is."""
         self.is_in_edited_test = False
@@ -121,13 +125,15 @@ class Recorder:
 
     def end_test(self, origin: str, *, has_passed: bool) -> None:
         """Write the calls of a test. Its errors are expected ones only if it has passed."""
-        was_paused, self.is_paused = self.is_paused, True
+        was_paused = self.is_paused
+        self.is_paused = True
         for call in self._pending:
             if call.index is None:
                 if has_passed and call.is_own_error:
                     self._expect(call)
                 continue
-            program, error = self._histories.program(call.index), call.error
+            program = self._histories.program(call.index)
+            error = call.error
             if uses_stand_in(program):
                 # The test has run other code, so it expects neither this result nor any error.
                 if not error:
@@ -155,7 +161,8 @@ class Recorder:
             self.write(stored.line(expects=expectation))
 
     def _keep(self, call: stored.Call) -> None:
-        step, line = call.program.steps[-1], call.line()
+        step = call.program.steps[-1]
+        line = call.line()
         if hash(line) in self._seen or len(line) > MOST_PROGRAM_BYTES:
             return
         types = [(slot, tag_of(value) or type(value)) for slot, value in step.slots()]
