@@ -46,7 +46,7 @@ from fuzzfarm.harness.workers.protocol.batches import (
     TRY_APART,
     Batch,
     Commands,
-    Want,
+    WantedFailure,
 )
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import InternalError, Other, Refused, Tried
@@ -99,7 +99,7 @@ class Warden:
         self._others: dict[str, int] = {}
 
     @property
-    def _want(self) -> Want:
+    def _want(self) -> WantedFailure:
         return self._commands.want
 
     def serve(self) -> None:

@@ -13,7 +13,7 @@ from fuzzfarm.harness.corpora.archive.pack import packed
 from fuzzfarm.harness.corpora.archive.pull import Pulled, pull
 from fuzzfarm.harness.corpora.archive.push import Input, Push
 from fuzzfarm.harness.corpora.archive.remote import Folder, Remote, open_place
-from fuzzfarm.harness.corpora.archive.remote_contents import Holdings
+from fuzzfarm.harness.corpora.archive.remote_contents import RemoteContents
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
@@ -122,7 +122,7 @@ class SavedCorpus:
             for item in local_corpus.items(self._home, key, [it for of, it in new if of == key])
             if item.data is None or published(item.data) == item.data
         )
-        held = Holdings(Folder(self._kept))
+        held = RemoteContents(Folder(self._kept))
         for pack, index in packed(items):
             held.add(pack, index)
         return len(new)

@@ -62,10 +62,10 @@ class Tracker:
     Call `open` first. Methods raise the errors of `RetryPolicy.attempt`.
     """
 
-    def __init__(self, access: Access, repo: str, patience: RetryPolicy) -> None:
+    def __init__(self, access: Access, repo: str, retries: RetryPolicy) -> None:
         """Raise FarmError if the API's URL is invalid or would send the token unencrypted."""
         _check_address(access.api)
-        self._patience = patience
+        self._retries = retries
         self._name = repo
         self._github = github.Github(
             base_url=access.api.rstrip("/"),
@@ -92,7 +92,7 @@ class Tracker:
                 closed = "has its issues disabled: enable them in the repository's settings"
             return repo, repo.full_name, bool(repo.private), closed
 
-        self._repo, name, private, closed = self._patience.attempt("opening the repository", read)
+        self._repo, name, private, closed = self._retries.attempt("opening the repository", read)
         if closed:
             raise FarmError(f"{name} {closed}")
         return name, private
@@ -105,7 +105,7 @@ class Tracker:
         user = self._github.get_user()
         asked = "looking up the token's account"
         with contextlib.suppress(RejectedRequest):
-            return self._patience.attempt(asked, lambda: user.login)
+            return self._retries.attempt(asked, lambda: user.login)
         response = self._graph(asked, _WHO, {}).get("viewer") or {}
         return str(response.get("login") or "")
 
@@ -129,7 +129,7 @@ class Tracker:
 
         what = f"reading #{number}"
         try:
-            issue = self._patience.attempt(what, get)
+            issue = self._retries.attempt(what, get)
         except RejectedRequest as refused:
             if refused.status in (404, 410):
                 return None
@@ -142,7 +142,7 @@ class Tracker:
     def comments(self, number: int) -> list[Comment]:
         """Return all comments of an issue, oldest first."""
         what = f"reading the comments of #{number}"
-        pages = self._patience.attempt(what, self._issues[number].get_comments)
+        pages = self._retries.attempt(what, self._issues[number].get_comments)
         found = []
         for comment in self._items(what, pages):
             self._comments[comment.id] = comment
@@ -178,7 +178,7 @@ class Tracker:
             return _thread(issue)
 
         self._ensure(labels)
-        thread = self._patience.attempt("creating an issue", post, done)
+        thread = self._retries.attempt("creating an issue", post, done)
         return dataclasses.replace(thread, comments=())
 
     def edit(
@@ -195,7 +195,7 @@ class Tracker:
             )
             return _thread(issue)
 
-        changed = self._patience.attempt(f"editing #{thread.number}", patch)
+        changed = self._retries.attempt(f"editing #{thread.number}", patch)
         return dataclasses.replace(changed, comments=thread.comments)
 
     def add_comment(self, thread: Thread, text: str, is_it: Callable[[Comment], bool]) -> Thread:
@@ -215,7 +215,7 @@ class Tracker:
             new = (comment for comment in self.comments(number) if comment.id not in known)
             return next((comment for comment in new if is_it(comment)), None)
 
-        comment = self._patience.attempt(f"commenting on #{number}", post, done)
+        comment = self._retries.attempt(f"commenting on #{number}", post, done)
         return dataclasses.replace(thread, comments=(*(thread.comments or ()), comment))
 
     def reword(self, thread: Thread, comment: Comment, text: str) -> Thread:
@@ -226,7 +226,7 @@ class Tracker:
             written.edit(text)
             return _comment(written)
 
-        changed = self._patience.attempt(f"editing a comment of #{thread.number}", patch)
+        changed = self._retries.attempt(f"editing a comment of #{thread.number}", patch)
         return dataclasses.replace(
             thread,
             comments=tuple(
@@ -252,7 +252,7 @@ class Tracker:
             return answer.get("data") or {}
 
         try:
-            return self._patience.attempt(what, post)
+            return self._retries.attempt(what, post)
         except RejectedRequest as refused:
             if refused.status == 401:
                 raise
@@ -262,7 +262,7 @@ class Tracker:
         self, what: str, direction: str, wanted: Callable[[Issue], bool]
     ) -> Iterator[Thread]:
         """Yield labelled issues by creation time, and stop at the first that is not `wanted`."""
-        pages = self._patience.attempt(
+        pages = self._retries.attempt(
             what,
             lambda: self._opened.get_issues(
                 state="all", labels=[LABEL], sort="created", direction=direction
@@ -281,7 +281,7 @@ class Tracker:
         """Yield the items of all pages. After an error, only the failed page is requested again."""
         at = 0
         while True:
-            found = self._patience.attempt(what, functools.partial(_item, pages, at))
+            found = self._retries.attempt(what, functools.partial(_item, pages, at))
             if found is None:
                 return
             yield found
@@ -291,13 +291,13 @@ class Tracker:
         """Create the labels that the repository lacks, even if another machine does so too."""
         if not self._labels:
             what = "reading the labels"
-            pages = self._patience.attempt(what, self._opened.get_labels)
+            pages = self._retries.attempt(what, self._opened.get_labels)
             self._labels = {label.name.casefold() for label in self._items(what, pages)}
         for name in labels:
             if name.casefold() in self._labels:
                 continue
             try:
-                self._patience.attempt(f"creating the label {name!r}", self._maker(name))
+                self._retries.attempt(f"creating the label {name!r}", self._maker(name))
             except RejectedRequest as refused:
                 if refused.status != 422 or "already_exists" not in str(refused):
                     raise

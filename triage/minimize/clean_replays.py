@@ -11,7 +11,7 @@ from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.workers.protocol.outlines import Outline
 
 
-class Clean:
+class CleanReplayers:
     """The fresh-process replayers of one job, which can run in parallel. Close it after use."""
 
     def __init__(self, job: Job, folder: pathlib.Path) -> None:

@@ -19,13 +19,13 @@ from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
-from fuzzfarm.harness.workers.protocol.batches import CAPACITY, Want
+from fuzzfarm.harness.workers.protocol.batches import CAPACITY, WantedFailure
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit import dictionaries, doubts, input_sequences
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.triage.minimize.clean_replays import Clean
+from fuzzfarm.triage.minimize.clean_replays import CleanReplayers
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.own_mutator import OwnMutator, has_own_mutator
 from fuzzfarm.triage.minimize.pool import CandidatePool, ExecutionMode
@@ -168,7 +168,7 @@ class _Minimization:
         folder.mkdir(parents=True, exist_ok=True)
         self._pool = _pool(job, folder / "pool", options)
         stack.callback(self._pool.close)
-        self._clean = Clean(job, folder / "clean")
+        self._clean = CleanReplayers(job, folder / "clean")
         stack.callback(self._clean.close)
         self._job = job
         self._mutator: OwnMutator | None = None
@@ -176,7 +176,7 @@ class _Minimization:
             self._mutator = OwnMutator(job, folder / "mutator", self._is_search_late)
             stack.callback(self._mutator.close)
         self._passes: tuple[Pass[bytes], ...] = ()
-        self._want = Want(splits=options.splits, by_kind=options.by_kind)
+        self._want = WantedFailure(splits=options.splits, by_kind=options.by_kind)
         self._wanted_fingerprint = ""
         self._confirmed_input = b""
         """The smallest input that failed in a fresh process."""
@@ -360,7 +360,7 @@ class _Minimization:
                 yield OtherCrash(data, fingerprint, outcome.failure)
 
 
-def _execution_modes(kind: str, want: Want, timeout_s: float) -> Iterator[ExecutionMode]:
+def _execution_modes(kind: str, want: WantedFailure, timeout_s: float) -> Iterator[ExecutionMode]:
     """Yield the execution modes for candidates, from the fastest to the most faithful."""
     # Most crashes need neither measurements, nor the full time limit, nor a process of their own.
     quick = dataclasses.replace(want, measure=False)

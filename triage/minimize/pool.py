@@ -27,7 +27,7 @@ from fuzzfarm.harness.workers.protocol.batches import (
     TRY,
     TRY_APART,
     WANT,
-    Want,
+    WantedFailure,
 )
 from fuzzfarm.harness.workers.protocol.messages import (
     InternalError,
@@ -63,7 +63,7 @@ Crashing candidates do not count.
 class ExecutionMode:
     """An execution mode: the wanted failure, and whether each candidate runs in a fresh process."""
 
-    want: Want
+    want: WantedFailure
     apart: bool
 
 
@@ -196,7 +196,7 @@ class CandidatePool:
         self._deaths = 0
         self._began_s: float | None = None
         self._rate = 1000.0
-        self.way = ExecutionMode(Want(), apart=True)
+        self.way = ExecutionMode(WantedFailure(), apart=True)
         self.until_s = float("inf")
         """The time on the clock at which `find` gives up."""
         self.executions = 0

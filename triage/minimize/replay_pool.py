@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import WantedFailure
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.minimize.pool import MAX_OTHERS, ExecutionMode
 from fuzzfarm.triage.minimize.search import TimeIsUp, shortlex
@@ -27,7 +27,7 @@ class ReplayPool:
         self._replayers = [replayer_for(job, folder / str(number)) for number in range(parallel)]
         self._own = job.selected.subject.instrument
         self._clock = clock
-        self.way = ExecutionMode(Want(), apart=True)
+        self.way = ExecutionMode(WantedFailure(), apart=True)
         self.until_s = float("inf")
         """The time on the clock at which `find` gives up."""
         self.executions = 0

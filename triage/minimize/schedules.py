@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import WantedFailure
 from fuzzfarm.targets.frontends.cluster.describing import entry_of
 from fuzzfarm.targets.frontends.cluster.replaying import trials_at_once
 from fuzzfarm.targets.frontends.cluster.schedules import Schedule, read
@@ -117,7 +117,7 @@ class _Work:
         self._trials += 1
         self._refusal = outcome.refused or self._refusal
         failure = outcome.failure
-        fingerprint = failure and Want(splits=self._options.splits).name_of(failure, ())
+        fingerprint = failure and WantedFailure(splits=self._options.splits).name_of(failure, ())
         if failure and fingerprint and fingerprint != self._fingerprint:
             data = str(dataclasses.replace(schedule, expected="")).encode()
             self._others.setdefault(fingerprint, OtherCrash(data, fingerprint, failure))

@@ -14,7 +14,7 @@ import pytest
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.harness.workers import minimize
-from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import WantedFailure
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.pool import MAX_DEATHS, CandidatePool, ExecutionMode
@@ -61,7 +61,7 @@ def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[CandidatePoo
     assert pool.find(iter([b"fail"]), True) is None
     (mark,) = pool.others
     pool.others.clear()
-    pool.way = ExecutionMode(Want(mark), apart=False)
+    pool.way = ExecutionMode(WantedFailure(mark), apart=False)
     yield pool
     pool.close()
 

@@ -19,7 +19,11 @@ from fuzzfarm.harness.corpora.archive.pack import (
 )
 from fuzzfarm.harness.corpora.archive.push import contents
 from fuzzfarm.harness.corpora.archive.remote import Remote
-from fuzzfarm.harness.corpora.archive.remote_contents import Holdings, InputCount, describe_problems
+from fuzzfarm.harness.corpora.archive.remote_contents import (
+    InputCount,
+    RemoteContents,
+    describe_problems,
+)
 from fuzzfarm.harness.support.home import Home
 
 TRIES: Final = 10
@@ -72,7 +76,7 @@ class _Pull:
 
     def __init__(self, home: Home, place: Remote) -> None:
         self._home = home
-        self._held = Holdings(place)
+        self._held = RemoteContents(place)
         self._intake = CorpusImporter(home)
         self._known = imported_packs.read(home)
         self._restored: set[tuple[Key, str]] = set()

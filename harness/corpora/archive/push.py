@@ -26,7 +26,7 @@ from fuzzfarm.harness.corpora.archive.pack import (
     packed,
 )
 from fuzzfarm.harness.corpora.archive.remote import Remote
-from fuzzfarm.harness.corpora.archive.remote_contents import Holdings, describe_problems
+from fuzzfarm.harness.corpora.archive.remote_contents import RemoteContents, describe_problems
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -69,7 +69,7 @@ class Push:
 
     def __init__(self, home: Home, place: Remote, *, prune: bool) -> None:
         self._home = home
-        self._held = Holdings(place)
+        self._held = RemoteContents(place)
         self._prune = prune
         self._sent: set[Input] = set()
         self._left_out: set[Input] = set()

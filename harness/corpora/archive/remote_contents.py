@@ -48,7 +48,7 @@ class InputCount:
     inputs: Counts
 
 
-class Holdings:
+class RemoteContents:
     """A view of a remote as of the last `look`. Indexes and tallies are read only once."""
 
     def __init__(self, place: Remote) -> None:

@@ -16,7 +16,7 @@ from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, GoExecution
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.protocol import batches
-from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import WantedFailure
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
@@ -39,7 +39,7 @@ class Candidates:
         self.package, self._testdata = mirror.create(settings, root)
         """The working directory that `name_of` needs, and the folder for its input."""
 
-    def name_of(self, data: bytes, want: Want, is_apart: bool) -> str:
+    def name_of(self, data: bytes, want: WantedFailure, is_apart: bool) -> str:
         """Run an input, and return the name of its failure, or "" if it passes."""
         settings = self._settings
         (self._testdata / launching.INPUT).write_bytes(data)

@@ -12,7 +12,7 @@ from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner
 from fuzzfarm.harness.workers.protocol import batches
-from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import WantedFailure
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.spec import Spec
 
@@ -23,7 +23,7 @@ def _serve(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder = pathlib.Path(spec.folder)
     runner = BinaryRunner(binary, folder, lambda: None)
 
-    def name_of(data: bytes, want: Want, is_apart: bool) -> str:
+    def name_of(data: bytes, want: WantedFailure, is_apart: bool) -> str:
         needs_leaks = not want.fingerprint or "leak" in want.fingerprint.lower()
         run = runner.run if is_apart or needs_leaks else runner.run_quickly
         failure = run(data, want.limit_s)

@@ -38,7 +38,7 @@ CAPACITY = 16 << 20
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Want:
+class WantedFailure:
     """The failure that the minimizer looks for, and the settings for running candidates."""
 
     fingerprint: str = ""
@@ -106,7 +106,7 @@ class Commands:
         with (folder / CANCELLED).open("rb") as file:
             cancelled = mmap.mmap(file.fileno(), 8, access=mmap.ACCESS_READ)
         self._cancelled = memoryview(cancelled).cast("Q")
-        self.want = Want()
+        self.want = WantedFailure()
         """The failure that the latest `WANT` command specified."""
 
     def receive(self) -> Batch | None:
@@ -119,7 +119,7 @@ class Commands:
             return None
         if order == WANT:
             record = json.loads(self.memory[:size_bytes])
-            self.want = Want(**{**record, "splits": tuple(record["splits"])})
+            self.want = WantedFailure(**{**record, "splits": tuple(record["splits"])})
             return Batch(self.memory, (WANT, 0, 0, 0, 0))
         return Batch(self.memory, fields)
 
@@ -143,7 +143,7 @@ class Commands:
 def serve(
     channel: Channel,
     folder: pathlib.Path,
-    name_of: Callable[[bytes, Want, bool], str],
+    name_of: Callable[[bytes, WantedFailure, bool], str],
     *,
     reports_others: bool = True,
 ) -> None:

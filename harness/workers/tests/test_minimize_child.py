@@ -25,7 +25,7 @@ from fuzzfarm.harness.workers.protocol.batches import (
     TRY,
     TRY_APART,
     WANT,
-    Want,
+    WantedFailure,
 )
 from fuzzfarm.harness.workers.protocol.messages import Other, Ready, Refused, Tried
 from fuzzfarm.harness.workers.protocol.spec import Spec
@@ -90,7 +90,7 @@ class Child:
         """Cancel all batches with smaller numbers."""
         (self._folder / CANCELLED).write_bytes(struct.pack("<Q", number))
 
-    def want(self, want: Want) -> None:
+    def want(self, want: WantedFailure) -> None:
         """Set the failure to look for."""
         text = json.dumps(dataclasses.asdict(want)).encode()
         self._leave()
@@ -148,7 +148,7 @@ def child(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Child]:
 
 def fingerprint_of(child: Child, case: bytes, limit_s: float = PATIENCE_S) -> str:
     """Return the fingerprint of a candidate's failure."""
-    child.want(Want(limit_s=limit_s))
+    child.want(WantedFailure(limit_s=limit_s))
     child.others.clear()
     assert child.tried(case) == (None, 1)
     ((_, fingerprint),) = child.others
@@ -160,7 +160,7 @@ def fingerprint_of(child: Child, case: bytes, limit_s: float = PATIENCE_S) -> st
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     """Later candidates are not tried. Each different failure is reported once."""
     fingerprint = fingerprint_of(child, b"one")
-    child.want(Want(fingerprint, PATIENCE_S))
+    child.want(WantedFailure(fingerprint, PATIENCE_S))
     assert child.tried(b"", b"other", b"other", b"one", b"one") == (3, 4)
     assert [index for index, _ in child.others] == [1]
     assert child.tried(b"one", b"one", b"", b"one", until=False) == (2, 3)
@@ -174,9 +174,9 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
     """A process crash may or may not be the wanted failure. Later candidates still run."""
     death, failure = fingerprint_of(child, b"quit"), fingerprint_of(child, b"one")
     assert "exit 7" in death
-    child.want(Want(failure, PATIENCE_S))
+    child.want(WantedFailure(failure, PATIENCE_S))
     assert child.tried(b"quit", b"x", b"quit", b"one", apart=apart) == (3, 4)
-    child.want(Want(death, PATIENCE_S))
+    child.want(WantedFailure(death, PATIENCE_S))
     assert child.tried(b"one", b"quit", b"x", apart=apart) == (1, 2)
     assert child.tried(b"quit", b"quit", b"x", until=False, apart=apart) == (2, 3)
     assert child.tried(b"x", b"quit", apart=apart) == (1, 2)
@@ -186,7 +186,7 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
 @pytest.mark.core
 def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
     """A candidate can affect later ones only if they share a process."""
-    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
+    child.want(WantedFailure(fingerprint_of(child, b"one"), PATIENCE_S))
     assert child.tried(b"count", b"count", b"count") == (1, 2)
     assert child.tried(b"count", b"count", b"count", apart=True) == (None, 3)
 
@@ -201,9 +201,9 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
     """
     hang, failure = fingerprint_of(child, case, 0.3), fingerprint_of(child, b"one")
     assert hang.endswith(".subject")
-    child.want(Want(failure, limit_s=0.1))
+    child.want(WantedFailure(failure, limit_s=0.1))
     assert child.tried(case, b"one", apart=apart) == (1, 2)
-    child.want(Want(hang, limit_s=0.1))
+    child.want(WantedFailure(hang, limit_s=0.1))
     assert child.tried(b"x", case, apart=apart) == (1, 2)
 
 
@@ -211,14 +211,14 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_cancelled_batch_is_not_finished(child: Child, apart: bool) -> None:
     """The reply reports how far the batch got."""
-    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
+    child.want(WantedFailure(fingerprint_of(child, b"one"), PATIENCE_S))
     child.cancel_below(1000)
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
 
 
 @pytest.mark.integration
 def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> None:
-    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
+    child.want(WantedFailure(fingerprint_of(child, b"one"), PATIENCE_S))
     assert child.tried(b"late", apart=True) == (0, 1)
 
 
