@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -13,6 +14,7 @@ from typing import Any
 
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.support.home import Home, open_home
+from fuzzfarm.reports.bench import driver, farm_runs
 from fuzzfarm.reports.bench.bugs_verdict import Judge
 from fuzzfarm.reports.bench.historic_bugs import Bug
 from fuzzfarm.reports.command import fuzz
@@ -54,28 +56,17 @@ def hunt(bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path
     judge.home.envs.mkdir(parents=True, exist_ok=True)
     home.envs.symlink_to(judge.home.envs.absolute(), target_is_directory=True)
     pins = [word for pin in bug.pins_vulnerable for word in ("--with", pin)]
-    command = fuzz(
-        "run",
-        bug.selection,
-        "--seconds",
-        f"{seconds:g}",
-        "--jobs",
-        "1",
-        "--seed",
-        str(seed),
-        "--home",
-        str(home.root),
-        "--json",
-        *pins,
-    )
-    events_file, stderr_file = folder / "events.jsonl", folder / "stderr.txt"
-    with events_file.open("wb") as out, stderr_file.open("wb") as err:
-        child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=err)
-        try:
-            result = _follow(child, events_file, home, judge, seconds + GRACE_S)
-        finally:
-            child.kill()
-            child.wait()
+    options = [*farm_runs.options(home.root, seed), "--seconds", f"{seconds:g}", *pins]
+    command = driver.Command(fuzz("run", bug.selection, *options), pathlib.Path.cwd(), os.environ)
+    # Judging a crash takes seconds, in which a pipe would fill up and stall the run.
+    events_file = folder / "events.jsonl"
+    stderr_file = folder / "stderr.txt"
+    with (
+        events_file.open("wb") as stdout,
+        stderr_file.open("wb") as stderr,
+        driver.started(command, stdout.fileno(), stderr.fileno()) as child,
+    ):
+        result = _follow(child, events_file, home, judge, seconds + GRACE_S)
     if result is None:
         lines = stderr_file.read_text(errors="replace").strip().splitlines() or ["no output"]
         return Result(None, 0, 0, note=lines[-1][:200])
@@ -91,7 +82,8 @@ def _follow(
 ) -> Result | None:
     """Read the run's events until it ends, and return the result, or None if no job started."""
     end_s = time.monotonic() + limit_s
-    began_s, executions, read, now_s = 0.0, 0, 0, 0.0
+    began_s = now_s = 0.0
+    executions = read = 0
     found: Result | None = None
     judged: dict[str, bytes] = {}
     while time.monotonic() < end_s:

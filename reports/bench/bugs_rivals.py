@@ -8,10 +8,8 @@ fingerprint is judged by the same rule as fuzzfarm's crashes, which includes the
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import pathlib
-import subprocess
 import time
 from collections.abc import Iterator
 
@@ -19,7 +17,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec
-from fuzzfarm.reports.bench import rivals
+from fuzzfarm.reports.bench import driver, rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import Judge, jobs_of
 from fuzzfarm.reports.bench.historic_bugs import Bug
@@ -35,7 +33,6 @@ REQUIREMENTS: dict[str, tuple[str, ...]] = {
     "hypothesis": ("hypothesis>=6.130,<7",),
     "hypofuzz": rivals.HYPOFUZZ,
 }
-LOOK_S = 0.1
 MAX_JUDGED = 200
 """Maximum number of failing inputs to replay for one job. The earliest ones are used."""
 
@@ -94,26 +91,17 @@ def _one_of_each(attempt: Attempt, judge: Judge) -> Iterator[tuple[float, bytes]
 
 def run_rival(rival: str, attempt: Attempt, seconds: float, seed: int) -> None:
     """Run a baseline on one job for `seconds` of CPU time, and restart it whenever it exits."""
-    corpus = attempt.folder / "corpus"
-    corpus.mkdir()
+    (attempt.folder / "corpus").mkdir()
     restarts = 0
     while attempt.used_s < seconds:
         scratch = attempt.folder / str(restarts)
         scratch.mkdir()
-        code = _child(rival, attempt, (scratch, corpus), seconds, seed + 1000003 * restarts)
-        _collect(attempt, scratch, code)
+        spec = _write_spec(attempt, scratch, rivals.seed_after(restarts, seed))
+        _run_once(rival, attempt, spec, seconds)
         restarts += 1
 
 
-def _child(
-    rival: str,
-    attempt: Attempt,
-    folders: tuple[pathlib.Path, pathlib.Path],
-    seconds: float,
-    seed: int,
-) -> int:
-    """Run one baseline process until it exits or uses up the CPU time, and return its exit code."""
-    scratch, corpus = folders
+def _write_spec(attempt: Attempt, scratch: pathlib.Path, seed: int) -> pathlib.Path:
     job = attempt.job
     selected = job.selected
     spec = Spec(
@@ -123,38 +111,33 @@ def _child(
         subject=selected.subject_name,
         folder=str(scratch),
         seed=seed % 0x7FFFFFFF or 1,
-        corpus=str(corpus),
+        corpus=str(attempt.folder / "corpus"),
         seeds=(str(job.seeds),) if job.seeds.is_dir() and not attempt.bare else (),
         dictionary="" if attempt.bare else str(job.dictionary or ""),
         sys_path=selected.found.sys_path,
     )
     spec.write(scratch / "spec.json")
-    with rivals.running(job.environment.python, MODULES[rival], scratch / "spec.json") as child:
-        return _wait(child, attempt, scratch, seconds)
+    return scratch / "spec.json"
 
 
-def _wait(
-    child: subprocess.Popen[bytes], attempt: Attempt, scratch: pathlib.Path, seconds: float
-) -> int:
-    before_s, wall_s = attempt.used_s, time.monotonic()
-    while child.poll() is None:
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            child.wait(LOOK_S)
+def _run_once(rival: str, attempt: Attempt, spec: pathlib.Path, seconds: float) -> None:
+    """Run one baseline process until it exits or the attempt has used `seconds`."""
+    scratch = spec.parent
+    earlier_s = attempt.used_s
+    began_s = time.monotonic()
+
+    def take_stock(cpu_s: float) -> bool:
         # A sleeping process uses no CPU time, so also limit the wall time to twice the budget.
-        used_s = max(rivals.cpu_s(child.pid), (time.monotonic() - wall_s) / 2)
-        attempt.used_s = max(attempt.used_s, before_s + used_s)
-        _collect(attempt, scratch, None)
-        if attempt.used_s >= seconds:
-            return 0
-    return child.returncode
+        attempt.used_s = earlier_s + max(cpu_s, (time.monotonic() - began_s) / 2)
+        for path in scratch.iterdir():
+            if path.name.startswith(("crash-", "timeout-", "oom-", "failed-")):
+                attempt.failing.setdefault(path.name, (attempt.used_s, path.read_bytes()))
+        return attempt.used_s >= seconds
 
-
-def _collect(attempt: Attempt, scratch: pathlib.Path, code: int | None) -> None:
-    """Record new failing inputs. If a signal killed the process, also record its last input."""
-    for path in scratch.iterdir():
-        if path.name.startswith(("crash-", "timeout-", "oom-", "failed-")):
-            attempt.failing.setdefault(path.name, (attempt.used_s, path.read_bytes()))
-    if code is not None and code < 0:
+    command = rivals.command(attempt.job.environment.python, MODULES[rival], spec, take_stock)
+    ran = driver.run(command, driver.in_total(seconds - earlier_s))
+    take_stock(ran.cpu_s)
+    if ran.exit_code < 0 and not ran.stopped:
         data = last_input.read(scratch)
         if data is not None:
             attempt.failing.setdefault(f"died-{scratch.name}", (attempt.used_s, data))

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import os
 import pathlib
-import subprocess
 import sys
 import time
 from collections.abc import Iterator
@@ -23,7 +23,7 @@ from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.workers.protocol.spec import Spec
-from fuzzfarm.reports.bench import rivals
+from fuzzfarm.reports.bench import driver, plain, rivals
 from fuzzfarm.reports.bench.planted.parser import BUGS
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected
@@ -87,6 +87,11 @@ def usual(seed: int, seconds: float, folder: pathlib.Path) -> Side:
     end_s = time.monotonic() + seconds
     restarts = -1
     with _environment("PLANTED_LOG", str(log)), _Times(log) as times:
+
+        def is_over(_cpu_s: float) -> bool:
+            times.look()
+            return time.monotonic() >= end_s
+
         while time.monotonic() < end_s:
             restarts += 1
             spec = Spec(
@@ -96,15 +101,12 @@ def usual(seed: int, seconds: float, folder: pathlib.Path) -> Side:
                 subject="parser",
                 folder=str(scratch),
                 corpus=str(corpus),
-                seed=seed + 1000003 * restarts,
+                seed=rivals.seed_after(restarts, seed),
             )
             spec.write(scratch / "spec.json")
-            python, module = pathlib.Path(sys.executable), "fuzzfarm.reports.bench.plain"
-            with rivals.running(python, module, scratch / "spec.json") as child:
-                while child.poll() is None and time.monotonic() < end_s:
-                    times.look()
-                    with contextlib.suppress(subprocess.TimeoutExpired):
-                        child.wait(0.1)
+            python = pathlib.Path(sys.executable)
+            command = rivals.command(python, plain.__name__, scratch / "spec.json", is_over)
+            driver.run(command, driver.in_total(math.inf))  # both tools get equal wall time
             times.look()
     return Side(len(times.first_s), times.last_s, restarts)
 

@@ -13,7 +13,6 @@ import math
 import os
 import pathlib
 import resource
-import signal
 import subprocess
 import sys
 import time
@@ -21,6 +20,7 @@ import time
 from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.harness.workers.loading import load_job
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.minimize_starts import SIZE_BYTES
 from fuzzfarm.reports.bench.minimize_truth import PACKAGE, shows
 
@@ -77,22 +77,19 @@ class Running:
         # libFuzzer checks the peak memory use, which a child inherits from this process.
         peak_mib = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
         flags += ["-timeout=1", f"-rss_limit_mb={peak_mib + 512}", f"-seed={seed}"]
-        self._began_s, self._began = time.monotonic(), time.time()
-        self._child = subprocess.Popen(
-            [script, "-minimize_crash=1", *flags, start],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-            env={**os.environ, "PYTHONPATH": ROOT},
-            process_group=0,
-        )
+        arguments = [str(script), "-minimize_crash=1", *flags, str(start)]
+        command = driver.Command(arguments, pathlib.Path.cwd(), {**os.environ, "PYTHONPATH": ROOT})
+        self._began_s = time.monotonic()
+        self._began = time.time()
+        self._stack = contextlib.ExitStack()
+        self._child = self._stack.enter_context(driver.started(command))
 
     def end(self, enough: float = math.inf) -> Usual:
         """Wait until libFuzzer exits, times out or has saved `enough` inputs, and return the
         result.
         """
         end_s = self._began_s + self._seconds
-        try:
+        with self._stack:
             while self._child.poll() is None and len(self._inputs()) < enough:
                 left_s = end_s - time.monotonic()
                 if left_s <= 0:
@@ -100,10 +97,6 @@ class Running:
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     self._child.wait(left_s if enough == math.inf else min(left_s, LOOK_EVERY_S))
             finished = self._child.poll() is not None
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(self._child.pid, signal.SIGKILL)
-            self._child.wait()
         return self._result(min(time.monotonic() - self._began_s, self._seconds), finished)
 
     def _inputs(self) -> list[pathlib.Path]:

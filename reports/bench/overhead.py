@@ -25,7 +25,6 @@ import random
 import select
 import shutil
 import statistics
-import subprocess
 import sys
 import time
 from collections.abc import Iterator, Sequence
@@ -33,9 +32,9 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.reports.bench import cpu_meter, driver, unmeasured
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
 
@@ -155,18 +154,15 @@ def rates(case: Case, seed: int, folder: pathlib.Path, sides: Sequence[Side]) ->
     """Run the sides at once on one core, and return their executions per CPU second."""
     core = {min(os.sched_getaffinity(0))}
     running: list[_Running] = []
-    try:
+    with contextlib.ExitStack() as stack:
         with _same_addresses():
             for number, one in enumerate(sides):
-                running.append(_Running(case, one, seed, folder / "scratch" / str(number)))
+                running.append(_Running(case, one, seed, folder / "scratch" / str(number), stack))
                 os.sched_setaffinity(running[-1].pid, core)
         while any(side.rate is None for side in running):
             for side in _readable(running):
                 side.read()
-        return tuple(side.rate or 0.0 for side in running)
-    finally:
-        for side in running:
-            side.close()
+    return tuple(side.rate or 0.0 for side in running)
 
 
 @contextlib.contextmanager
@@ -197,7 +193,9 @@ def _readable(running: list[_Running]) -> list[_Running]:
 class _Running:
     """The process of one side. `rate` is set to its executions per CPU second when it finishes."""
 
-    def __init__(self, case: Case, side: Side, seed: int, scratch: pathlib.Path) -> None:
+    def __init__(
+        self, case: Case, side: Side, seed: int, scratch: pathlib.Path, stack: contextlib.ExitStack
+    ) -> None:
         self.case = case
         self.rate: float | None = None
         self._began_s, self._began, self._rest = 0.0, 0, b""
@@ -206,24 +204,14 @@ class _Running:
         self._stats, stats = os.pipe()
         self.fds = {self._events, self._stats}
         for fd in self.fds:
+            stack.callback(os.close, fd)
             os.set_blocking(fd, False)
         spec = _spec(case, side, seed, scratch, (events, stats))
-        environment = {**os.environ, "PYTHONHASHSEED": "0"}
-        environment["PYTHONPATH"] = ROOT
-        self._child = subprocess.Popen(
-            [
-                sys.executable,
-                "-P",
-                "-m",
-                "fuzzfarm.reports.bench.unmeasured",
-                side.module,
-                str(spec),
-            ],
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=stats,
-            pass_fds=(events, stats),
-            env=environment,
+        arguments = [sys.executable, "-P", "-m", unmeasured.__name__, side.module, str(spec)]
+        variables = {**os.environ, "PYTHONHASHSEED": "0", "PYTHONPATH": ROOT}
+        command = driver.Command(arguments, pathlib.Path.cwd(), variables)
+        self._child = stack.enter_context(
+            driver.started(command, stderr=stats, pass_fds=(events, stats))
         )
         os.close(events)
         os.close(stats)
@@ -236,7 +224,7 @@ class _Running:
     def read(self) -> None:
         """Read the available output. Raise RuntimeError if the process exited too early."""
         events, chunk = _chunk(self._events), _chunk(self._stats)
-        now_s = procfs.cpu_s([self.pid])
+        now_s = cpu_meter.process_s(self.pid)
         if events == b"":
             self.fds.discard(self._events)
         for message in map(messages.from_line, (events or b"").splitlines()):
@@ -260,14 +248,6 @@ class _Running:
                 self._began_s, self._began = now_s, _number(line)
             elif b"\tDONE " in line and self._began:
                 self.rate = (_number(line) - self._began) / (now_s - self._began_s)
-
-    def close(self) -> None:
-        """Kill the process, wait for it and close its pipes."""
-        with contextlib.suppress(ProcessLookupError):
-            self._child.kill()
-        self._child.wait()
-        os.close(self._stats)
-        os.close(self._events)
 
 
 def _spec(

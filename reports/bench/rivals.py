@@ -1,25 +1,24 @@
-"""Starts baseline tools (rivals) in subprocesses and measures their CPU time."""
+"""The commands and environments of the baseline tools (rivals)."""
 
 from __future__ import annotations
 
-import contextlib
 import os
 import pathlib
-import signal
-import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.harness.workers import limits
-from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.reports.bench import driver
 
 HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "pytest>=8.3,<10")
 """The requirements of HypoFuzz.
 
 After shrinking, it needs an attribute that Hypothesis 6.158 removed.
 """
+SEEDS_APART: Final = 1_000_003
+"""A step that keeps the seeds of restarts apart from those of other runs."""
 _SIGNS_OF_CI: Final = (
     "CI",
     "GITHUB_ACTIONS",
@@ -36,30 +35,19 @@ _SIGNS_OF_CI: Final = (
 )
 
 
-@contextlib.contextmanager
-def running(
-    python: pathlib.Path, module: str, spec: pathlib.Path
-) -> Iterator[subprocess.Popen[bytes]]:
-    """Run `python -m MODULE SPEC` in the spec's folder, with its output in `log.txt` there.
+def command(
+    python: pathlib.Path, module: str, spec: pathlib.Path, is_done: Callable[[float], bool]
+) -> driver.Command:
+    """Return the command `python -m MODULE SPEC`, which runs in the spec's folder."""
+    arguments = [str(python), "-P", "-m", module, str(spec)]
+    return driver.Command(
+        arguments, spec.parent, surroundings(python), reads_stdout=True, is_done=is_done
+    )
 
-    The whole process group is killed when the block ends.
-    """
-    with (spec.parent / "log.txt").open("wb") as log:
-        child = subprocess.Popen(
-            [str(python), "-P", "-m", module, str(spec)],
-            stdin=subprocess.DEVNULL,
-            stdout=log,
-            stderr=log,
-            cwd=spec.parent,
-            env=surroundings(python),
-            process_group=0,
-        )
-        try:
-            yield child
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(child.pid, signal.SIGKILL)
-            child.wait()
+
+def seed_after(restarts: int, seed: int) -> int:
+    """Return the seed of a restarted baseline. The same seed would find the same crash again."""
+    return seed + SEEDS_APART * restarts
 
 
 def outside_ci() -> dict[str, str]:
@@ -80,11 +68,6 @@ def surroundings(python: pathlib.Path) -> dict[str, str]:
         # HypoFuzz, which has an environment of its own, is a plugin of Hypothesis.
         found.pop("HYPOTHESIS_NO_PLUGINS", None)
     return found
-
-
-def cpu_s(group: int) -> float:
-    """Return the user and system CPU seconds of a process group, including its reaped children."""
-    return sum(stat.total_s for stat in procfs.stats() if stat.group == group)
 
 
 def hand_to_hypofuzz(file: str, variable: str, spec: str) -> None:

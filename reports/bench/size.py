@@ -10,8 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.support.home import open_home
-from fuzzfarm.reports.bench import size_data
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver, size_data
 from fuzzfarm.reports.command import CODE
 
 LIMIT_S: Final = 600.0
@@ -53,8 +52,8 @@ def _measured(command: str, folder: pathlib.Path) -> tuple[float, float, float]:
     variables = {**os.environ, "FUZZ_HOME": str(folder / ".fuzz")}
     lines: list[bytes] = []
     began_s = time.monotonic()
-    started = metering.Command(words, folder, variables, reads_stdout=True)
-    used = metering.run(started, lambda _: LIMIT_S, lines.append)
+    started = driver.Command(words, folder, variables, reads_stdout=True)
+    used = driver.run(started, driver.in_total(LIMIT_S), lines.append)
     wall_s = time.monotonic() - began_s
     if used.exit_code:
         raise RuntimeError(f"{command} exited with {used.exit_code}: {b' '.join(lines)[-4000:]!r}")

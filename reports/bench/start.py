@@ -6,12 +6,12 @@ instrumented code. The tools alternate, so that load on the machine affects both
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import json
 import os
 import pathlib
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -21,6 +21,7 @@ from typing import Final
 
 from fuzzfarm.harness.support.early_start import ROOT, variables
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.reports.bench import driver, farm_runs, plain
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -104,63 +105,34 @@ def _plain_s(item: Selected, folder: pathlib.Path) -> float:
         sys_path=item.found.sys_path,
     )
     spec.write(folder / "spec.json")
-    command = [
-        sys.executable,
-        "-P",
-        "-m",
-        "fuzzfarm.reports.bench.plain",
-        str(folder / "spec.json"),
-    ]
-    began_s = time.monotonic()
-    with _running(command, variables(command[0]), (theirs,)) as child:
+    arguments = [sys.executable, "-P", "-m", plain.__name__, str(folder / "spec.json")]
+    command = driver.Command(arguments, pathlib.Path.cwd(), variables(sys.executable))
+    # It is killed at the end, because libFuzzer's handler of SIGTERM can deadlock.
+    with driver.started(command, pass_fds=(theirs,)):
+        began_s = time.monotonic()
         os.close(theirs)
-        with open(events, "rb") as lines:  # noqa: PTH123 - pathlib cannot open a file descriptor
+        with os.fdopen(events, "rb") as lines:
             line = lines.readline()
-        child.kill()  # libFuzzer's handler of SIGTERM can deadlock
-        _must_be(line, f"plain atheris on {item.name}")
-        return float(json.loads(line)["at_s"]) - began_s
+    if not line:
+        raise RuntimeError(f"plain atheris on {item.name} exited before its first execution")
+    return float(json.loads(line)["at_s"]) - began_s
 
 
 def _ours_s(selection: str, home: pathlib.Path, variables: Mapping[str, str]) -> float:
     arguments = ["run", selection, "--jobs", "1", "--seconds", "60", "--home", str(home), "--json"]
-    environment = {**os.environ, **variables}
-    environment["PYTHONPATH"] = ROOT
-    began_s = time.time()
-    with _running(fuzz(*arguments), environment) as child:
-        if child.stdout is None:
-            raise RuntimeError("stdout is not a pipe")
-        for line in child.stdout:
-            event = json.loads(line)
-            if event["event"] == "JobReady":
-                return float(event["time_s"]) - began_s
-        _must_be(b"", selection)
-        return 0.0
-
-
-def _must_be(line: bytes, selection: str) -> None:
-    """Raise RuntimeError if `line` is empty, which means that the tool exited before executing."""
-    if not line:
-        raise RuntimeError(f"{selection} exited before its first execution")
-
-
-@contextlib.contextmanager
-def _running(
-    command: list[str], variables: Mapping[str, str], fds: tuple[int, ...] = ()
-) -> Iterator[subprocess.Popen[bytes]]:
-    """Start a process, and terminate it when the block ends."""
-    child = subprocess.Popen(
-        command,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.DEVNULL,
-        pass_fds=fds,
-        env=variables,
+    command = driver.Command(
+        fuzz(*arguments),
+        pathlib.Path.cwd(),
+        {**os.environ, **variables, "PYTHONPATH": ROOT},
+        stop=((signal.SIGTERM, LIMIT_S),),
     )
-    try:
-        yield child
-    finally:
-        child.terminate()
-        child.communicate(timeout=LIMIT_S)
+    with driver.started(command, stdout=subprocess.PIPE) as child:
+        began_s = time.time()
+        for line in child.stdout or ():
+            if farm_runs.READY in line:
+                driver.stop(child, command)  # the next round needs an intact state directory
+                return float(json.loads(line)["time_s"]) - began_s
+    raise RuntimeError(f"{selection} exited before its first execution")
 
 
 def table(rows: list[Measured]) -> Iterator[str]:

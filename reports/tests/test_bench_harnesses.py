@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import subprocess
@@ -11,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.harnesses import (
-    metering,
     plain_atheris,
     results,
     summary,
@@ -61,12 +62,12 @@ def bench(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
-def meter_orphan(folder: Path) -> tuple[metering.Metered, list[bytes]]:
+def meter_orphan(folder: Path) -> tuple[driver.Metered, list[bytes]]:
     lines: list[bytes] = []
-    command = metering.Command(
+    command = driver.Command(
         [sys.executable, "-c", ORPHAN], folder, os.environ, b"ready", reads_stdout=True
     )
-    return metering.run(command, lambda _: 0.4, lines.append), lines
+    return driver.run(command, driver.in_total(0.4), lines.append), lines
 
 
 @pytest.mark.integration
@@ -78,8 +79,20 @@ def test_the_meter_counts_and_ends_an_orphan_in_another_session(tmp_path: Path) 
     assert not Path("/proc", lines[0].split()[1].decode()).exists()
 
 
-def meter_late_line(folder: Path) -> metering.Metered:
-    command = metering.Command(
+@pytest.mark.integration
+def test_the_meter_neither_counts_nor_ends_an_earlier_child(tmp_path: Path) -> None:
+    """The referee of `fuzz bench bugs` keeps its replay processes while a baseline runs."""
+    busy = driver.Command([sys.executable, "-c", "while True: pass"], tmp_path, os.environ)
+    waiting = driver.Command(["sh", "-c", "sleep 1; echo last; echo"], tmp_path, os.environ)
+    with driver.started(busy) as bystander:
+        ran = driver.run(dataclasses.replace(waiting, reads_stdout=True), driver.in_total(60))
+        assert bystander.poll() is None
+    assert (ran.stopped, ran.exit_code, ran.last_line) == (False, 0, "last")
+    assert ran.cpu_s < 0.1
+
+
+def meter_late_line(folder: Path) -> driver.Metered:
+    command = driver.Command(
         [sys.executable, "-c", LATE],
         folder,
         os.environ,
@@ -87,7 +100,7 @@ def meter_late_line(folder: Path) -> metering.Metered:
         reads_stdout=True,
         ready_at=lambda line: float(line.split()[1]),
     )
-    return metering.run(command, metering.after_start(5), lambda _: None)
+    return driver.run(command, driver.after_start(5))
 
 
 @pytest.mark.integration

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import hashlib
 import json
 import pathlib
-import subprocess
 import sys
-import time
 from typing import Final
 
 from fuzzfarm.harness.jobs import environments
-from fuzzfarm.reports.bench import rivals
+from fuzzfarm.reports.bench import driver, rivals
 from fuzzfarm.reports.bench.choices import cases
 from fuzzfarm.reports.bench.choices.cases import Case, Plant
 from fuzzfarm.reports.bench.choices.referee import RESULT, Spec
@@ -28,12 +25,8 @@ REQUIREMENTS: Final[dict[str, tuple[str, ...]]] = {
 }
 """The extra requirements of each tool, in addition to fuzzfarm's own Hypothesis and atheris."""
 RIVALS: Final = tuple(side for side in REQUIREMENTS if side != OURS)
-_LOOK_S: Final = 0.05
-_GRACE_S: Final = 60.0
-"""Wall seconds allowed for start-up.
-
-A process counts as hung after this time plus four times its CPU limit.
-"""
+_START_S: Final = 60.0
+"""The CPU seconds allowed in addition to the limit, which the referee counts after the start."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -84,25 +77,11 @@ def run(case: Case, side: str, spec: Spec, envs: pathlib.Path) -> Result:
         return Result(None, 0, str(error)[:200])
     folder = pathlib.Path(spec.folder)
     module = f"fuzzfarm.reports.bench.choices.sides.{side}"
-    with rivals.running(python, module, spec.write()) as child:
-        _wait(child, folder, 4 * spec.limit_s + _GRACE_S)
-    return _result(folder)
-
-
-def _wait(child: subprocess.Popen[bytes], folder: pathlib.Path, limit_s: float) -> None:
-    end_s = time.monotonic() + limit_s
-    while time.monotonic() < end_s and not (folder / RESULT).exists():
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            child.wait(_LOOK_S)
-            return
-
-
-def _result(folder: pathlib.Path) -> Result:
-    """Return the result that the referee wrote. If it is missing, note the log's last line."""
+    command = rivals.command(python, module, spec.write(), lambda _: (folder / RESULT).exists())
+    ran = driver.run(command, driver.in_total(spec.limit_s + _START_S))
     try:
         record = json.loads((folder / RESULT).read_text(encoding="utf-8"))
     except FileNotFoundError:
-        lines = (folder / "log.txt").read_text(errors="replace").strip().splitlines()
-        return Result(None, 0, f"exited without a result: {lines[-1] if lines else ''}"[:200])
+        return Result(None, 0, f"exited without a result: {ran.last_line}"[:200])
     note = f"{record['others']} other failures" if record["others"] else ""
     return Result(record["found_s"], record["executions"], note)

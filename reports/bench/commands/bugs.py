@@ -4,20 +4,19 @@ from __future__ import annotations
 
 import dataclasses
 import fnmatch
-import json
 import pathlib
 import statistics
 import tempfile
-import time
 from collections.abc import Iterator, Sequence
 
 import click
 
 from fuzzfarm.harness.commands.options.durations import SECONDS
-from fuzzfarm.harness.support.home import Home, default_root, open_home, write_atomic
+from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import judging
+from fuzzfarm.reports.bench.commands import comparisons
 from fuzzfarm.reports.bench.historic_bugs import LABEL, RULE, Bug, bugs
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -62,17 +61,7 @@ class Row:
     show_default=True,
     help="Run each tool with this many random seeds.",
 )
-@click.option(
-    "--output",
-    type=pathlib.Path,
-    help="Write the results to this JSON file (default: bench/bugs-TIME.json in the state "
-    "directory).",
-)
-@click.option(
-    "--home",
-    type=pathlib.Path,
-    help="Keep environments and results in this state directory (default: .fuzz).",
-)
+@comparisons.result_options("bugs")
 def command(
     seconds: float,
     only: str,
@@ -98,18 +87,14 @@ def command(
     """
     if seconds < 3 or seeds < 1:
         raise FarmError("--seconds must be at least 3 and --seeds at least 1")
-    rivals = [name for name in against.split(",") if name and name != "none"]
-    unknown = sorted(set(rivals) - bugs_rivals.MODULES.keys())
-    if unknown:
-        raise FarmError(f"--against {unknown[0]!r}: choose from {', '.join(bugs_rivals.MODULES)}")
+    rivals = comparisons.baselines(against, bugs_rivals.MODULES)
     registry, store = discover(), open_home(home or default_root())
     chosen = [bug for bug in bugs() if _is_selected(bug, only)]
     if not chosen:
         listed = ", ".join(bug.id for bug in bugs() if bug.series == "public")
         series = ", ".join(dict.fromkeys(bug.series for bug in bugs()))
         raise FarmError(f"--only {only!r} matches no bug: choose from {series}, {listed}")
-    path = output or store.root / "bench" / time.strftime("bugs-%Y%m%d-%H%M%S.json", time.gmtime())
-    path.parent.mkdir(parents=True, exist_ok=True)
+    path = comparisons.results_file("bugs", output, store)
     rows: list[Row] = []
     width = max(len(bug.id) for bug in chosen)
     click.echo(_head(width, rivals))
@@ -119,8 +104,7 @@ def command(
             continue
         rows.append(_row(bug, [OURS, *rivals], (seconds, seeds), registry, store))
         click.echo(_line(rows[-1], width, rivals))
-        # Save after each bug, so that an interrupted benchmark keeps its results.
-        write_atomic(path, (json.dumps(_record(rows, seconds), indent=1) + "\n").encode())
+        comparisons.save(path, _record(rows, seconds))
     for line in (*_summary(rows, rivals), LABEL, RULE):
         click.echo(line)
     if rows:

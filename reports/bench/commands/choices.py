@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import fnmatch
-import json
 import pathlib
 import tempfile
-import time
 from collections.abc import Sequence
 
 import click
 
 from fuzzfarm.harness.commands.options.durations import SECONDS
-from fuzzfarm.harness.support.home import default_root, open_home, write_atomic
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.reports.bench.choices import race, verdicts
 from fuzzfarm.reports.bench.choices.cases import CASES, Case
 from fuzzfarm.reports.bench.choices.planted import SIGN, planted
 from fuzzfarm.reports.bench.choices.race import OURS, RIVALS, Result
 from fuzzfarm.reports.bench.choices.referee import Spec
 from fuzzfarm.reports.bench.choices.verdicts import Row
+from fuzzfarm.reports.bench.commands import comparisons
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -49,17 +48,7 @@ from fuzzfarm.targets.support.errors import FarmError
     show_default=True,
     help="Compare with these tools (comma-separated), or 'none'.",
 )
-@click.option(
-    "--output",
-    type=pathlib.Path,
-    help="Write the results to this JSON file (default: bench/choices-TIME.json in the state "
-    "directory).",
-)
-@click.option(
-    "--home",
-    type=pathlib.Path,
-    help="Keep environments and results in this state directory (default: .fuzz).",
-)
+@comparisons.result_options("choices")
 def command(
     seconds: float,
     seeds: int,
@@ -83,10 +72,7 @@ def command(
     """
     if seconds < 1 or seeds < 1:
         raise FarmError("--seconds and --seeds must be at least 1")
-    rivals = [name for name in against.split(",") if name and name != "none"]
-    unknown = sorted(set(rivals) - set(RIVALS))
-    if unknown:
-        raise FarmError(f"--against {unknown[0]!r}: choose from {', '.join(RIVALS)}")
+    rivals = comparisons.baselines(against, RIVALS)
     known = (*CASES, *planted()) if SIGN in only else CASES
     chosen = [case for case in known if _is_selected(case, only)]
     if not chosen:
@@ -94,17 +80,14 @@ def command(
         raise FarmError(f"--only {only!r} matches no case: choose from {names}")
     store = open_home(home or default_root())
     store.envs.mkdir(parents=True, exist_ok=True)
-    name = time.strftime("choices-%Y%m%d-%H%M%S.json", time.gmtime())
-    path = output or store.root / "bench" / name
-    path.parent.mkdir(parents=True, exist_ok=True)
+    path = comparisons.results_file("choices", output, store)
     width = max(len(case.name) for case in chosen)
     click.echo(verdicts.head([OURS, *rivals], width))
     rows: list[Row] = []
     for case in chosen:
         rows.append(_row(case, [OURS, *rivals], (seconds, seeds), store.envs))
         click.echo(verdicts.line(rows[-1], width))
-        # Save after each case, so that an interrupted benchmark keeps its results.
-        write_atomic(path, (json.dumps(verdicts.record(rows), indent=1) + "\n").encode())
+        comparisons.save(path, verdicts.record(rows))
     for line in (*verdicts.summary(rows), *verdicts.speeds(rows)):
         click.echo(line)
     click.echo(f"results: {path}", err=True)

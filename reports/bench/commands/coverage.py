@@ -8,9 +8,9 @@ documentation, and with the target's seeds and dictionary.
 from __future__ import annotations
 
 import dataclasses
+import os
 import pathlib
 import statistics
-import subprocess
 import tempfile
 from collections.abc import Iterator, Sequence
 
@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.measurement import line_coverage
 from fuzzfarm.harness.measurement.line_coverage import CoverageCounts
 from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.reports.bench import driver, farm_runs
 from fuzzfarm.reports.bench.bugs_rivals import Attempt, run_rival
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
@@ -101,13 +102,9 @@ def _row(case: Case, seconds: float, seed: int) -> Row:
         folder = pathlib.Path(name)
         home = open_home(folder / "home")
         jobs, _ = make_jobs([case.selection], discover(), home, (), 1)
-        arguments = ["run", case.selection, "--seconds", f"{seconds:g}", "--jobs", "1"]
-        subprocess.run(
-            fuzz(*arguments, "--seed", str(seed), "--home", str(home.root)),
-            capture_output=True,
-            check=False,
-            timeout=seconds + 300,
-        )
+        options = [*farm_runs.options(home.root, seed), "--seconds", f"{seconds:g}"]
+        run = driver.Command(fuzz("run", case.selection, *options), pathlib.Path.cwd(), os.environ)
+        driver.run(run, driver.in_total(seconds + driver.LONGEST_START_S))
         ours = [line_coverage.inputs_of(job, home) for job in jobs]
         seeds = [line_coverage.inputs_of(job, open_home(folder / "empty")) for job in jobs]
         bare = [_plain(job, folder, (seconds / len(jobs), seed), bare=True) for job in jobs]

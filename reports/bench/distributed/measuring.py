@@ -31,6 +31,7 @@ from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.planning import Plan, planned
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.execution import execute_elsewhere
+from fuzzfarm.reports.bench import cpu_meter
 from fuzzfarm.reports.bench.distributed import recording
 from fuzzfarm.reports.bench.distributed.table import Load
 
@@ -125,8 +126,8 @@ def _scheduler_s() -> float:
     import psutil  # dask requires it
 
     (keeper,) = psutil.Process().children()
-    times = min(keeper.children(), key=lambda child: (child.create_time(), child.pid)).cpu_times()
-    return float(times.user + times.system)
+    scheduler = min(keeper.children(), key=lambda child: (child.create_time(), child.pid))
+    return cpu_meter.process_s(scheduler.pid)
 
 
 if __name__ == "__main__":

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 import fcntl
-import json
 import pathlib
-import signal
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver, farm_runs
 from fuzzfarm.reports.bench.harnesses.results import Output, ReportedInput, Settings, Side
 from fuzzfarm.reports.bench.harnesses.variants import Variant
 from fuzzfarm.reports.command import fuzz
@@ -23,40 +21,6 @@ WARM_UP: Final = 2000
 """The executions of the unmeasured run that fills the code cache."""
 WARM_UP_S: Final = 5.0
 """The most CPU seconds for which that run goes on after its first execution."""
-_WALL_FACTOR: Final = 50
-"""The run's own time limit as a multiple of the CPU budget, which is meant to end it first."""
-_READY: Final = b'"JobReady"'
-_STOP: Final = ((signal.SIGINT, 60.0),)
-
-
-@dataclasses.dataclass(slots=True)
-class Events:
-    """The figures and problems in the output of `fuzz run --json`."""
-
-    executions: int = 0
-    restarts: int = 0
-    problem: str = ""
-    last: str = ""
-
-    def read(self, line: bytes) -> None:
-        """Take the next line."""
-        try:
-            event = json.loads(line)
-        except ValueError:
-            event = None
-        match event:
-            case {"event": "Progress" | "JobFinished", "executions": int(executions)}:
-                self.executions = max(self.executions, executions)
-            case {"event": "JobStarted", "restarts": int(restarts)}:
-                self.restarts = restarts
-            case {"event": "JobRefused", "message": str(problem)}:
-                self.problem = problem
-            case {"event": "JobNotTested", "cause": str(problem)}:
-                self.problem = self.problem or problem
-            case {"event": _}:
-                pass
-            case _:
-                self.last = line.decode(errors="replace").strip() or self.last
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -73,10 +37,10 @@ class Farm:
         is_cold = settings.cache == "cold"
         cache = folder / "cache" if is_cold else self.warm_cache
         cold_start_s = None if is_cold else self._warm_up(folder / "warm-up")
-        events = Events()
-        options = ["--seed", str(seed), "--seconds", f"{settings.seconds * _WALL_FACTOR:.0f}"]
-        command = self._command(options, folder, cache)
-        ran = metering.run(command, metering.after_start(settings.seconds), events.read)
+        events = farm_runs.Events()
+        limit = ["--seconds", f"{settings.seconds * farm_runs.WALL_FACTOR:.0f}"]
+        command = self._command(seed, limit, folder, cache)
+        ran = driver.run(command, driver.after_start(settings.seconds), events.read)
         error = ""
         if not ran.stopped and (ran.exit_code not in (0, 1) or not events.executions):
             error = events.problem or events.last or f"it exited with code {ran.exit_code}"
@@ -103,30 +67,28 @@ class Farm:
                 return None
             # The variants that only leave out strategies share this cache.
             whole = dataclasses.replace(self, variant=dataclasses.replace(self.variant, without=""))
-            command = whole._command(["--seed", "0", "--executions", str(WARM_UP)], folder, cache)
-            ran = metering.run(command, metering.after_start(WARM_UP_S), lambda _: None)
+            command = whole._command(0, ["--executions", str(WARM_UP)], folder, cache)
+            ran = driver.run(command, driver.after_start(WARM_UP_S))
             (cache / "filled").touch()
         return ran.start_s
 
     def _command(
-        self, options: list[str], folder: pathlib.Path, cache: pathlib.Path
-    ) -> metering.Command:
+        self, seed: int, limit: list[str], folder: pathlib.Path, cache: pathlib.Path
+    ) -> driver.Command:
         folder.mkdir(parents=True, exist_ok=True)
         variables = {**self.variant.variables(), "XDG_CACHE_HOME": str(cache)}
         variables.pop("PYTHONPYCACHEPREFIX", None)  # it would take the place of the cache
-        options = ["--jobs", "1", "--home", str(folder / "home"), "--json", *options]
+        options = [*farm_runs.options(folder / "home", seed), *limit]
         arguments = fuzz("run", str(self.harness), *options, python=self.variant.python)
-        return metering.Command(
-            arguments, folder, variables, _READY, _STOP, reads_stdout=True, ready_at=_time_of
+        return driver.Command(
+            arguments,
+            folder,
+            variables,
+            farm_runs.READY,
+            farm_runs.STOP,
+            reads_stdout=True,
+            ready_at=farm_runs.time_of,
         )
-
-
-def _time_of(line: bytes) -> float | None:
-    """Return the Unix time of an event."""
-    try:
-        return float(json.loads(line)["time_s"])
-    except (ValueError, KeyError, TypeError):
-        return None
 
 
 def _findings(home: Home, folder: pathlib.Path) -> Iterator[ReportedInput]:
@@ -135,7 +97,7 @@ def _findings(home: Home, folder: pathlib.Path) -> Iterator[ReportedInput]:
         if not isinstance(crash, Crash):
             continue
         kind = crash.kind if crash.kind in ("hang", "leak") else "crash"
-        for number, data in enumerate((crash.data, *(it.data for it in crash.other_samples))):
+        for number, data in enumerate((crash.data, *(other.data for other in crash.other_samples))):
             path = folder / f"crash-{crash.id}-{number}"
             path.write_bytes(data)
             yield ReportedInput("slow" if large_growth.requested(data) else kind, crash.title, path)

@@ -12,7 +12,8 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.reports.bench.harnesses import forking_atheris, metering
+from fuzzfarm.reports.bench import driver
+from fuzzfarm.reports.bench.harnesses import forking_atheris
 from fuzzfarm.reports.bench.harnesses.forking_atheris import ARTIFACTS, CORPUS, FAILED, FORKED
 from fuzzfarm.reports.bench.harnesses.replays import HANG_S
 from fuzzfarm.reports.bench.harnesses.results import Output, ReportedInput, Settings, Side
@@ -58,13 +59,14 @@ def run(
     for path in seeds:
         data = path.read_bytes()
         (folder / CORPUS / hashlib.sha1(data, usedforsecurity=False).hexdigest()).write_bytes(data)
-    log, allowed = _Log(), metering.after_start(settings.seconds)
+    log = _Log()
+    allowed = driver.after_start(settings.seconds)
 
     def budget(start_s: float | None) -> float:
         # If libFuzzer rejects its arguments, every further fork would fail as well.
         return 0.0 if start_s is None and log.restarts else allowed(start_s)
 
-    ran = metering.run(_command(command, seed, folder), budget, log.read)
+    ran = driver.run(_command(command, seed, folder), budget, log.read)
     has_failed = ran.start_s is None and (log.restarts or not ran.stopped)
     side = Side(
         error=(log.last or f"it exited with code {ran.exit_code}") if has_failed else "",
@@ -82,7 +84,7 @@ def run(
     return Output(side, sorted((folder / CORPUS).iterdir()), findings)
 
 
-def _command(command: Sequence[str], seed: int, folder: pathlib.Path) -> metering.Command:
+def _command(command: Sequence[str], seed: int, folder: pathlib.Path) -> driver.Command:
     harness, *flags = command
     # The last of two equal flags wins, so the harness's options can change the timeout.
     arguments = [
@@ -95,4 +97,4 @@ def _command(command: Sequence[str], seed: int, folder: pathlib.Path) -> meterin
         *flags,
     ]
     variables = {**os.environ, "PYTHONHASHSEED": "0", "TMPDIR": str(folder / "tmp")}
-    return metering.Command(arguments, folder, variables, _READY, _STOP)
+    return driver.Command(arguments, folder, variables, _READY, _STOP)

@@ -14,7 +14,8 @@ from collections.abc import Generator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.workers import limits
-from fuzzfarm.reports.bench.harnesses import farm, metering, plain_atheris, referee
+from fuzzfarm.reports.bench import driver
+from fuzzfarm.reports.bench.harnesses import farm, plain_atheris, referee
 from fuzzfarm.reports.bench.harnesses.replays import HarnessOutcome
 from fuzzfarm.reports.bench.harnesses.results import REPORTS, Output, Report, Run, Settings, Side
 from fuzzfarm.reports.bench.harnesses.variants import Variant
@@ -109,18 +110,13 @@ def judged(
     (folder / referee.INPUTS).write_text(json.dumps(inputs, default=str), encoding="utf-8")
     arguments = [sys.executable, "-P", "-m", referee.__name__, str(harness), str(folder)]
     variables = {**os.environ, "PYTHONHASHSEED": "0", "TMPDIR": str(folder)}
-    last = [b""]
-
-    def read(line: bytes) -> None:
-        last[0] = line.strip() or last[0]
-
-    ran = metering.run(metering.Command(arguments, folder, variables), lambda _: REFEREE_S, read)
+    ran = driver.run(driver.Command(arguments, folder, variables), driver.in_total(REFEREE_S))
     if (folder / referee.OUTCOMES).exists():
         lines = (folder / referee.OUTCOMES).read_bytes().splitlines()
         side = _with_outcomes(output, [HarnessOutcome(*json.loads(line)) for line in lines])
     if (folder / referee.BRANCHES).exists():
         return dataclasses.replace(side, **json.loads((folder / referee.BRANCHES).read_bytes()))
-    reason = last[0].decode(errors="replace") or f"it exited with code {ran.exit_code}"
+    reason = ran.last_line or f"it exited with code {ran.exit_code}"
     return dataclasses.replace(side, referee_error="it took too long" if ran.stopped else reason)
 
 

@@ -93,7 +93,9 @@ class PackageSet:
     @classmethod
     def named(cls, name: str) -> PackageSet:
         """Return one of `SETS`, or else the set in the file with this name."""
-        return cls(_FOLDER / f"{name}.toml" if name in SETS else pathlib.Path(name).resolve())
+        if name in SETS:
+            return cls(_FOLDER / f"{name}.toml")
+        return cls(pathlib.Path(name).resolve())
 
     def packages(self, names: Sequence[str] = ()) -> list[Package]:
         """Return all packages, or those with these names or targets. Raise FarmError for others."""

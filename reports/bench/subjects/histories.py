@@ -76,7 +76,9 @@ def _results(package: Package, code: Any, history: bytes) -> Iterator[object]:
     """Yield the result or the rejection of each call, and the jobs that have run during it."""
     runs: list[tuple[str, int]] = []
     with Timeline(is_asynchronous=package.driver is Driver.ASYNC_CALLS) as timeline:
-        arguments = [str(timeline.new_folder())] if package.features.get("persistent") else []
+        arguments = []
+        if package.features.get("persistent"):
+            arguments.append(str(timeline.new_folder()))
         waits: list[float] = []
         names: dict[str, Any] = {
             "wait": waits.append,  # the event loop cannot advance from within a call
@@ -86,7 +88,9 @@ def _results(package: Package, code: Any, history: bytes) -> Iterator[object]:
                 int(timeline.time()) + seconds
             ),
         }
-        names["it"] = timeline.run(code, *arguments) if isinstance(code, type) else code
+        names["it"] = code  # the name of the subject in the `calls` of a set
+        if isinstance(code, type):
+            names["it"] = timeline.run(code, *arguments)
         for call in history.decode().splitlines():
             try:
                 yield timeline.run(eval, call, names)

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.planning.project_python import switch
 from fuzzfarm.harness.revisions.gate import state as gate_state
 from fuzzfarm.harness.runs.run_status import FAILED
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.subjects import drivers, own_tests, plain_harness, projects, screening
 from fuzzfarm.reports.bench.subjects.catalog import FrozenFault, Package
 from fuzzfarm.reports.bench.subjects.observing import observe
@@ -112,9 +112,13 @@ class Bench:
         saved = project.folder.with_name("saved.toml")
         log = project.folder.with_name("save.log")
         if not saved.exists():
-            executions = SAVE_CLUSTER_EXECUTIONS if package.target == "gossip" else SAVE_EXECUTIONS
+            executions = SAVE_EXECUTIONS
+            if package.target == "gossip":
+                executions = SAVE_CLUSTER_EXECUTIONS
             options = ("--save", "--seed", "1", "--executions", str(executions))
-            selection = package.target if package.features else f"{package.target}@{package.code}"
+            selection = f"{package.target}@{package.code}"
+            if package.features:  # the settings name the subject, with its features
+                selection = package.target
             arguments = ["run", selection, *options, *_ONE_WORKER]
             before = settings.read_bytes()
             with temporary_folder("fuzzfarm-state-") as home:
@@ -128,7 +132,7 @@ class Bench:
     def _verdict(
         self, project: Project, key: str, fault: Fault, tool: Tool, seconds: float
     ) -> Verdict:
-        name = key.rpartition("/")[2].replace(":", "-")
+        name = pathlib.PurePosixPath(key).name.replace(":", "-")
         stored = project.folder.with_name(f"{name}.{tool}.json")
         if not stored.exists():
             log = stored.with_suffix(".log")
@@ -167,27 +171,35 @@ class Bench:
         target = project.package.target
         if tool is Tool.DIFF:
             return ["diff", "HEAD", target, "--fail-on", "differences"]
-        budget = ["--executions", str(self.executions)] if self.executions else []
-        return ["gate", target, "--base", "HEAD", *budget]
+        arguments = ["gate", target, "--base", "HEAD"]
+        if self.executions:
+            arguments += ["--executions", str(self.executions)]
+        return arguments
 
     def _run(
         self, project: Project, arguments: Sequence[str], home: pathlib.Path, log: pathlib.Path
     ) -> tuple[int, float]:
         """Run `fuzz` with a state directory, and return its exit code and its CPU seconds."""
-        start = [str(self.programs / "fuzz")] if self.programs else fuzz()
+        start = fuzz()
+        variables = dict(os.environ)
+        if self.programs:
+            start = [str(self.programs / "fuzz")]
+            variables = switch.without_farm(os.environ)
         with log.open("wb") as output:
             options = ["--python", str(project.python), "--home", str(home)]
-            command = metering.Command(
+            command = driver.Command(
                 [*start, *arguments, *options],
                 project.folder,
-                switch.without_farm(os.environ) if self.programs else dict(os.environ),
+                variables,
                 stop=((signal.SIGINT, 10.0),),
                 reads_stdout=True,
             )
-            ran = metering.run(
-                command, lambda _: LONGEST_S, lambda line: output.writelines((line, b"\n"))
+            ran = driver.run(
+                command, driver.in_total(LONGEST_S), lambda line: output.writelines((line, b"\n"))
             )
-        return -signal.SIGINT if ran.stopped else ran.exit_code, ran.cpu_s
+        if ran.stopped:
+            return -signal.SIGINT, ran.cpu_s
+        return ran.exit_code, ran.cpu_s
 
 
 def _atheris_finds(project: Project, fault: Fault, seconds: float) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.runs.run_status import FAILED
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.subjects.catalog import Package
 from fuzzfarm.reports.bench.suites import installing, mutations
 from fuzzfarm.reports.bench.suites.cases import Suite
@@ -37,7 +37,7 @@ def run(package: Package, fault: Fault, envs: pathlib.Path, log: pathlib.Path) -
 
 def _pytest(
     installed: installing.Installed, faults: Sequence[Fault], log: pathlib.Path
-) -> metering.Metered:
+) -> driver.Metered:
     with installed.scratch() as scratch, log.open("wb") as output:
         folder = shutil.copytree(installed.sources, scratch / "sources")
         code = folder / "src" if (folder / "src").is_dir() else folder
@@ -45,7 +45,7 @@ def _pytest(
         options = ["-x", "-q", "-o", "addopts=", *installed.suite.tests.split()]
         variables = installed.variables(scratch) | {"PYTHONPATH": str(code)}
         arguments = [installed.python, "-m", "pytest", *options]
-        command = metering.Command(arguments, folder, variables, reads_stdout=True)
-        return metering.run(
-            command, lambda _: LONGEST_S, lambda line: output.writelines((line, b"\n"))
+        command = driver.Command(arguments, folder, variables, reads_stdout=True)
+        return driver.run(
+            command, driver.in_total(LONGEST_S), lambda line: output.writelines((line, b"\n"))
         )

@@ -102,7 +102,7 @@ def _target_of_inputs(package: Package) -> str | None:
 def _usual_results(project: Project, root: pathlib.Path) -> list[Observation]:
     """Return the outcomes that are far from the limits on time, and the same in a second run."""
     package = project.package
-    inputs = histories.seeded(package) if package.calls else _inputs(project, root)
+    inputs = _inputs(project, root)
     first = [*_within(ORIGINAL_S, observe(project, root, inputs, traces=True))]
     quick = [seen for seen in first if seen.cpu_s < HANG_S / 10 or package.driver is Driver.CLUSTER]
     again = observe(project, root, [seen.data for seen in quick])
@@ -127,6 +127,8 @@ def _witness(faulty: Project, root: pathlib.Path, original: Sequence[Observation
 
 def _inputs(project: Project, root: pathlib.Path) -> list[bytes]:
     """Return the seeds, the finds of atheris, a grammar's inputs, and blind edits of them all."""
+    if project.package.calls:  # the inputs of a store or scheduler are histories instead
+        return histories.seeded(project.package)
     rng = random.Random(1)
     seeds = seeds_of(project.package)
     first = sorted({*seeds, *plain_harness.fuzz(project, root, seeds, ATHERIS_S).corpus}, key=len)

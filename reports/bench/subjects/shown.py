@@ -32,7 +32,10 @@ def points_to(fault: Fault, project: pathlib.Path, output: str) -> bool:
     """Return whether the first finding in an output has its first line in the faulty function."""
     first, *_ = re.split(r"(?m)^ *fuzz replay crash-", output)
     found = _LINE.search(first)
-    if found is None or found[1] != fault.file:
+    if found is None:
+        return False
+    shown_file, shown_line = found.groups()
+    if shown_file != fault.file:
         return False
     file = str(project / fault.file)
-    return function_at(file, int(found[2])) == function_at(file, fault.line)
+    return function_at(file, int(shown_line)) == function_at(file, fault.line)

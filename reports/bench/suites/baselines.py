@@ -8,7 +8,7 @@ import json
 import pathlib
 from typing import BinaryIO, Final
 
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.suites.installing import Installed
 from fuzzfarm.reports.bench.suites.results import Example, Observed, Tool
 
@@ -47,18 +47,17 @@ class Output:
     """The line of a program's output that best explains why it has ended."""
 
     def __init__(self) -> None:
-        self._error = self._last = ""
+        self._error = ""
 
     def read(self, line: bytes) -> None:
         """Take the next line."""
-        self._last = line.decode(errors="replace").strip() or self._last
-        if line.startswith((b"ERROR", b"E   ")):
-            self._error = self._error or self._last
+        if not self._error and line.startswith((b"ERROR", b"E   ")):
+            self._error = line.decode(errors="replace").strip()
 
-    def reason(self, ran: metering.Metered) -> str:
+    def reason(self, ran: driver.Metered) -> str:
         """Return the reason why the program ended early."""
         how = "stopped working" if ran.stopped else f"exited with code {ran.exit_code}"
-        return f"{how}: {self._error or self._last}"[:300]
+        return f"{how}: {self._error or ran.last_line}"[:300]
 
 
 class Baseline:
@@ -83,9 +82,9 @@ class Baseline:
         with (scratch / "log").open("w+b") as log:
             while not (error or self._is_finished()):
                 self._has_died, self._test, output = False, "", Output()
-                ran = metering.run(
+                ran = driver.run(
                     self._command(scratch, log),
-                    lambda _: self._orders.seconds - self._spent_s,
+                    driver.in_total(self._orders.seconds - self._spent_s),
                     output.read,
                 )
                 self._poll(log, ran.cpu_s)
@@ -106,11 +105,11 @@ class Baseline:
             return True
         return self._spent_s >= self._orders.seconds
 
-    def _command(self, scratch: pathlib.Path, log: BinaryIO) -> metering.Command:
+    def _command(self, scratch: pathlib.Path, log: BinaryIO) -> driver.Command:
         installed = self._installed
         orders = dataclasses.asdict(self._orders) | {"log": log.name, "without": [*self._ended]}
         arguments = [installed.python, "-P", *_PROGRAMS[self._tool], *PYTEST_OPTIONS]
-        return metering.Command(
+        return driver.Command(
             [*arguments, "-p", "bench_observer", *installed.tests],
             installed.sources,
             # pytest cuts its summary of an error to the width of the terminal.

@@ -6,25 +6,20 @@ import json
 import os
 import pathlib
 import shlex
-import signal
-from typing import Any, Final
+from typing import Any
 
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.planning.project_python import switch
 from fuzzfarm.harness.planning.project_python.interpreter import probe
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.reports.bench.harnesses import metering
-from fuzzfarm.reports.bench.harnesses.farm import Events
+from fuzzfarm.reports.bench import driver, farm_runs
 from fuzzfarm.reports.bench.suites.baselines import Orders
 from fuzzfarm.reports.bench.suites.installing import Installed
 from fuzzfarm.reports.bench.suites.results import Example, Observed
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 from fuzzfarm.targets.toolkit import input_sequences
-
-_WALL_FACTOR: Final = 50
-"""The run's own time limit as a multiple of the CPU budget, which is meant to end it first."""
 
 
 class Farm:
@@ -34,7 +29,7 @@ class Farm:
         self._programs = programs
         """The folder with the commands of another installation, or None for this one."""
         self._installed, self._orders = installed, orders
-        self._events = Events()
+        self._events = farm_runs.Events()
         self._tests: dict[str, dict[str, Any]] = {}
         """The last event of each test."""
         self._examples: dict[bytes, Example] = {}
@@ -45,7 +40,7 @@ class Farm:
     def run(self, scratch: pathlib.Path) -> Observed:
         """Fuzz with a new state directory in `scratch`."""
         home, seconds = Home(scratch / "home"), self._orders.seconds
-        ran = metering.run(self._command(home, scratch), lambda _: seconds, self._read)
+        ran = driver.run(self._command(home, scratch), driver.in_total(seconds), self._read)
         if not ran.stopped:
             self._poll(home, ran.cpu_s)
         failures = list(self._examples.values())
@@ -62,10 +57,10 @@ class Farm:
             error = "stopped working"
         return Observed(failures, cases, ran.cpu_s, error)
 
-    def _command(self, home: Home, scratch: pathlib.Path) -> metering.Command:
+    def _command(self, home: Home, scratch: pathlib.Path) -> driver.Command:
         installed, orders = self._installed, self._orders
-        options = ["--json", "--jobs", "1", "--seed", str(orders.seed), "--home", str(home.root)]
-        options += ["--seconds", f"{orders.seconds * _WALL_FACTOR:.0f}"]
+        options = farm_runs.options(home.root, orders.seed)
+        options += ["--seconds", f"{orders.seconds * farm_runs.WALL_FACTOR:.0f}"]
         variables = installed.variables(scratch)
         if self._programs:
             start = [str(self._programs / "fuzz"), "run", "--python", installed.python]
@@ -74,11 +69,11 @@ class Farm:
             start = fuzz("run", python=installed.python)
             lent = switch.variables_for(probe(installed.python)).items()
             variables |= {name: value for name, value in lent if os.environ.get(name) != value}
-        return metering.Command(
+        return driver.Command(
             [*start, "--pytest", shlex.join(installed.tests), *options],
             installed.sources,
             variables,
-            stop=((signal.SIGINT, 60.0),),
+            stop=farm_runs.STOP,
             reads_stdout=True,
             is_done=lambda cpu_s: self._poll(home, cpu_s),
         )

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.support.home import write_atomic
-from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench import driver
 from fuzzfarm.reports.bench.suites.baselines import PYTEST_OPTIONS, Baseline, Orders, Output
 from fuzzfarm.reports.bench.suites.cases import Suite
 from fuzzfarm.reports.bench.suites.installing import Installed, digest
@@ -129,9 +129,9 @@ def _ask(
         arguments = [unchanged.python, "-P", "-m", "pytest", *PYTEST_OPTIONS]
         arguments += ["-p", "bench_replayer", "-m", "hypothesis", *unchanged.tests]
         variables = unchanged.variables(folder) | {"SUITE_BENCH": str(task)}
-        command = metering.Command(arguments, unchanged.sources, variables, reads_stdout=True)
+        command = driver.Command(arguments, unchanged.sources, variables, reads_stdout=True)
         output = Output()
-        ran = metering.run(command, lambda _: LONGEST_S, output.read)
+        ran = driver.run(command, driver.in_total(LONGEST_S), output.read)
         if not answer.exists():
             raise MissingError(f"{unchanged.suite.package}: the replay {output.reason(ran)}")
         return json.loads(answer.read_bytes())

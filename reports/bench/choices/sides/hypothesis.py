@@ -7,6 +7,7 @@ import sys
 from typing import Any
 
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.choices import referee
 from fuzzfarm.reports.bench.hypothesis_loop import ROUND
 
@@ -25,7 +26,7 @@ def main(arguments: list[str]) -> int:
         suppress_health_check=list(HealthCheck),
     )
     watcher.start()
-    for number in itertools.count(1000003 * run_spec.seed):
+    for number in itertools.count(rivals.SEEDS_APART * run_spec.seed):
         seeded: Any = seed(number)
         seeded(test)()
     return 0
