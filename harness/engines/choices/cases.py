@@ -64,7 +64,9 @@ class Case:
 
     def for_stored(self, stored: bytes) -> Case:
         """Return the test that has made a stored test case."""
-        return self.former if self.former and revisions.is_former(stored) else self
+        if self.former and revisions.is_former(stored):
+            return self.former
+        return self
 
     @property
     def rules(self) -> frozenset[str]:

@@ -421,7 +421,9 @@ class Explorer:
             keys = keyed(won, apart)
             self.stored.coverage.see(keys)
             is_wanted = self.stored.coverage.is_improved_by(keys, self.latest_size)
-        return data if is_wanted and status is Status.VALID else None
+        if is_wanted and status is Status.VALID:
+            return data
+        return None
 
     def _note_comparisons(self, entry: PooledCase, data: ConjectureData) -> None:
         """Store the comparisons of the latest execution in its entry."""

@@ -236,9 +236,11 @@ class CaseSearch:
 
     def branch_keys(self) -> tuple[set[int], set[int]]:
         """Return the branches that have run, and those that only stored test cases have."""
+        taken = branches_in(key_of(branch, 1) for branch in self.explorer.pool.branches)
         parents = self.explorer.stored
-        remembered = set[int]() if parents is None else parents.coverage.unseen_branches
-        return branches_in(key_of(branch, 1) for branch in self.explorer.pool.branches), remembered
+        if parents is None:
+            return taken, set()
+        return taken, parents.coverage.unseen_branches
 
     def unfinished(self) -> list[FailureExamples]:
         """Return the failures that have a test case to shrink or to trace."""

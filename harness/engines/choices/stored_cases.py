@@ -86,7 +86,9 @@ class CaseStore:
 
     def replaying(self, item: SharedInput) -> contextlib.AbstractContextManager[None]:
         """Return the context in which a test case runs that was handed out earlier."""
-        return contextlib.nullcontext() if self._backlog is None else self._backlog.replaying(item)
+        if self._backlog is None:
+            return contextlib.nullcontext()
+        return self._backlog.replaying(item)
 
     @property
     def is_loading(self) -> bool:

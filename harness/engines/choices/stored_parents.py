@@ -70,7 +70,8 @@ class StoredParents:
         if values and rng.random() < 0.5:
             choices[rng.choice(values)] = None
             return choices
-        return choices[: -1 - int(rng.expovariate(0.7))]
+        dropped = 1 + int(rng.expovariate(0.7))
+        return choices[:-dropped]
 
     def _value(self, index: int) -> float:
         parent = self._parents[index]
@@ -98,7 +99,9 @@ def keyed(features: Iterable[Feature], apart: Mapping[Goal, float]) -> dict[int,
 def _key_of_goal(goal: Goal) -> int:
     if isinstance(goal, str):
         return key_of_value(goal)
-    return key_of(goal, Kind.NEAR_TRUE) if goal >= 0 else key_of(~goal, Kind.NEAR_FALSE)
+    if goal >= 0:
+        return key_of(goal, Kind.NEAR_TRUE)
+    return key_of(~goal, Kind.NEAR_FALSE)
 
 
 @functools.lru_cache(1 << 12)

@@ -227,10 +227,14 @@ class ChoicesWorker:
             return self._planned.run(data)
         drawn = self._drawn
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
-        return None if choices is None else self._search_for(data).replay(choices)
+        if choices is None:
+            return None
+        return self._search_for(data).replay(choices)
 
     def _search_for(self, stored: bytes) -> CaseSearch:
-        return self._former if self._former and revisions.is_former(stored) else self._search
+        if self._former and revisions.is_former(stored):
+            return self._former
+        return self._search
 
     def _report_coverage(self, origin: str) -> None:
         reach = self._search.reach()

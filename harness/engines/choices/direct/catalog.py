@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Hashable, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.direct import compounds, primitives
 from fuzzfarm.harness.engines.choices.direct.drawers import Drawer
@@ -17,6 +17,12 @@ GENERATION: Final = 1000
 
 A composite may create a strategy for each draw.
 """
+
+
+class _Entry(NamedTuple):
+    drawer: Drawer
+    strategy: object = None
+    """It is kept alive, so that no other object gets the `id` that is the entry's key."""
 
 
 class Catalog:
@@ -33,37 +39,37 @@ class Catalog:
         self.keeps_values = keeps_values
         self._values = Values(rng, words)
         self._known_words = len(words)
-        # An entry keeps its strategy alive, so that no other object gets the same `id`.
-        self._recent: dict[Hashable, tuple[Drawer, object]] = {}
-        self._older: dict[Hashable, tuple[Drawer, object]] = {}
+        self._recent: dict[Hashable, _Entry] = {}
+        self._older: dict[Hashable, _Entry] = {}
 
     @property
     def values(self) -> Values:
         """The mutator of single values, which knows the words of all imported modules."""
         if len(self.words) != self._known_words:
-            self._values, self._known_words = Values(self.rng, self.words), len(self.words)
+            self._values = Values(self.rng, self.words)
+            self._known_words = len(self.words)
         return self._values
 
     def drawer(self, strategy: Any) -> Drawer:
         """Return the drawer of a strategy."""
         key = id(strategy)
         if entry := self._recent.get(key):
-            return entry[0]
-        return self._add(key, self._older.get(key) or (self._compile(strategy), strategy))
+            return entry.drawer
+        return self._add(key, self._older.get(key) or _Entry(self._compile(strategy), strategy))
 
     def primitive(self, kind: str, constraints: calls.Constraints) -> Drawer:
         """Return the drawer of a choice."""
         key = calls.key_of(kind, constraints)
         if entry := self._recent.get(key):
-            return entry[0]
-        return self._add(key, self._older.get(key) or (primitives.BY_KIND[kind](constraints), None))
+            return entry.drawer
+        return self._add(key, self._older.get(key) or _Entry(primitives.BY_KIND[kind](constraints)))
 
-    def _add(self, key: Hashable, entry: tuple[Drawer, object]) -> Drawer:
+    def _add(self, key: Hashable, entry: _Entry) -> Drawer:
         if len(self._recent) >= GENERATION:
             self._older = self._recent
             self._recent = {}
         self._recent[key] = entry
-        return entry[0]
+        return entry.drawer
 
     def _compile(self, strategy: Any) -> Drawer:
         shape = strategies.shape_of(strategies.unwrapped(strategy))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from hypothesis.errors import UnsatisfiedAssumption
@@ -18,6 +18,10 @@ _ATTEMPTS: Final = 3
 """The number of values that Hypothesis tries for a filter, a mapping or a unique item."""
 _RECURSION_ATTEMPTS: Final = 20
 _MAX_SEARCHED: Final = 2000
+"""The most elements of `sampled_from` among which a compared value is looked up."""
+_NEWEST: Final = 0
+_OLDEST: Final = -1
+"""Hypothesis counts the values of a bundle from its end."""
 _MORE: Final = choices_to_bytes([True])
 _END: Final = choices_to_bytes([False])
 
@@ -71,12 +75,15 @@ class BundleDrawer(Compound):
             draws.reject()
         if hint is None and draws.script is None:
             anywhere = int(draws.random() * len(references))
-            hint = Node(self, (0, -1, anywhere, anywhere)[draws.index(self, 4, None)])
+            ways = (_NEWEST, _OLDEST, anywhere, anywhere)
+            hint = Node(self, ways[draws.index(self, len(ways), None)])
         index = draws.index(self, len(references), hint)
         draws.tape += code_of(index)
-        draws.effects += 1
+        draws.effects += 1  # the value depends on the earlier steps, so no node around it is ready
         nodes.append(hint or Node(self, index))
-        reference = references.pop(-1 - index) if self._shape.consumes else references[-1 - index]
+        reference = references[-1 - index]
+        if self._shape.consumes:
+            del references[-1 - index]
         if self._shape.gives_reference:
             return reference
         return machines.value_of(draws.data, reference)
@@ -124,7 +131,10 @@ class LevelDrawer(OneOfDrawer):
             wanted = 0
         else:
             wanted = 1 + draws.index(self, branches, None)
-        return count - branches + (wanted - 1) % branches if wanted else 0
+        if wanted == 0:  # a leaf
+            return 0
+        deepest = count - branches  # the alternatives repeat the branches for each depth
+        return deepest + (wanted - 1) % branches
 
 
 class ProductDrawer(Compound):
@@ -161,9 +171,10 @@ class DerivedDrawer(Compound):
     def build(self, draws: Draws, hint: Node | None, parts: list[Node]) -> tuple[Any, Any]:
         """Draw until a value is accepted. Rejected attempts stay on the tape, but have no node."""
         _, conditions, function = self._shape
+        hint = first_part(hint)
         for attempt in range(_ATTEMPTS):
             try:
-                value = self._inner.draw(draws, None if attempt else first_part(hint), parts)
+                value = self._inner.draw(draws, hint, parts)
                 draws.commit()
                 if function is not None:
                     return None, function(value)
@@ -174,6 +185,7 @@ class DerivedDrawer(Compound):
                 if all(holds(value) for holds in conditions):
                     return None, value
             parts.clear()
+            hint = None  # it would give the same value again
         return draws.reject()
 
 
@@ -209,7 +221,9 @@ class CollectionDrawer(Compound):
         draws.growth = growth
         if shape.least != shape.most:
             draws.tape += _END
-        return None, "".join(values) if shape.is_text else values
+        if shape.is_text:
+            return None, "".join(values)
+        return None, values
 
     def _random_hints(self, draws: Draws) -> list[None]:
         shape = self._shape
@@ -226,8 +240,10 @@ class CollectionDrawer(Compound):
         values = []
         if len(hints) > shape.most:
             hints = hints[: int(shape.most)]
+        missing = [None] * (shape.least - len(hints))
+        # Hypothesis draws no flags for a list of a fixed length.
         more = _MORE if shape.least != shape.most else b""
-        for hint in [*hints, *[None] * (shape.least - len(hints))]:
+        for hint in [*hints, *missing]:
             tape += more
             values.append(item.draw(draws, hint, parts))
         return values
@@ -254,20 +270,25 @@ class CollectionDrawer(Compound):
                 draws.tape += _MORE
             hint = hints[position] if position < len(hints) else None
             if item := self._unique_item(draws, hint, seen):
-                parts.append(item[0])
-                values.append(item[1])
+                node, value = item
+                parts.append(node)
+                values.append(value)
             else:
                 rejections += 1
-                has_given_up = rejections > max(3, 2 * len(values))
+                has_given_up = rejections > max(3, 2 * len(values))  # as in Hypothesis's `many`
 
     def _unique_item(
         self, draws: Draws, hint: Node | None, seen: list[set[Any]]
     ) -> tuple[Node, Any] | None:
         shape = self._shape
-        hints = iter(hint.parts if hint and shape.suffix is not None else [hint])
-        for attempt in range(_ATTEMPTS):
+        hints: Iterator[Node | None] = iter([hint])
+        if hint and shape.suffix is not None:  # the hint is a pair of a key and its value
+            hints = iter(hint.parts)
+        hint = next(hints, None)
+        for _ in range(_ATTEMPTS):
             nodes: list[Node] = []
-            value = self._inner.draw(draws, None if attempt else next(hints, None), nodes)
+            value = self._inner.draw(draws, hint, nodes)
+            hint = None  # it would give the same duplicate again
             draws.commit()
             keys = [key(value) for key in shape.keys]
             if any(map(set.__contains__, seen, keys)):
@@ -302,9 +323,9 @@ class RecursionDrawer(Compound):
         for attempt in range(_RECURSION_ATTEMPTS):
             draws.leaves = most
             draws.branches = branches
-            draws.fuel = allowed >> attempt
+            draws.fuel = allowed >> attempt  # each attempt aims at a tree of half the size
             try:
-                value = self._inner.draw(draws, None if attempt else hint, parts)
+                value = self._inner.draw(draws, hint, parts)
                 if 0 <= draws.leaves <= most - least:
                     draws.fuel += fuel - allowed
                     return None, value
@@ -313,7 +334,9 @@ class RecursionDrawer(Compound):
             finally:
                 draws.leaves, draws.branches = outer
             parts.clear()
-            # Hypothesis would have given up in the middle of a ready node, so it must not see it.
+            hint = None
+            # Hypothesis would have given up in the middle of a ready node, and then drawn again
+            # from the wrong choices. It therefore must not see this attempt.
             if draws.script is None:
                 if draws.effects != effects:
                     break
@@ -345,7 +368,8 @@ class OpaqueDrawer(Compound):
         draw, is_stateful = self._shape
         if draw is None:
             draws.reject()
-        draws.effects += is_stateful
+        if is_stateful:
+            draws.effects += 1
         draws.commit()
         outer = draws.hints, draws.drawn
         draws.hints = iter(hint.parts) if hint else NO_HINTS

@@ -13,6 +13,7 @@ from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 
 _DEEPEST: Final = MAX_DEPTH - 10
 """Hypothesis's limit on nesting, less some room for the spans that the drawers do not count."""
+_BYTES_PER_DRAW: Final = 4
 
 
 class Drawer:
@@ -34,7 +35,7 @@ class Drawer:
         """Return a value, add its choices to the tape, and append its node to `nodes`."""
         if hint is not None:
             if hint.drawer is self and hint.code is not None:
-                if hint.height:
+                if hint.height:  # Hypothesis would count its leaves and spans again
                     draws.leaves -= hint.leaves
                     if draws.depth + hint.height > _DEEPEST:
                         draws.reject()
@@ -50,7 +51,8 @@ class Drawer:
         if earlier and draws.random() < draws.style.reuse and draws.fuel > 0:
             before = len(draws.tape)
             value = self.draw(draws, draws.pick(earlier), nodes)
-            draws.fuel -= (len(draws.tape) - before) // 4
+            # A repeated subtree is one draw, but nested repeats would grow without bound.
+            draws.fuel -= (len(draws.tape) - before) // _BYTES_PER_DRAW
             return value
         value = self.make(draws, None, nodes)
         earlier.append(nodes[-1])
@@ -70,12 +72,14 @@ class Drawer:
             choice, value = self.build(draws, hint, parts)
         finally:
             draws.depth = depth
+        # A test may change its arguments, so a mutable value is built again for each test case.
         if draws.effects == effects and is_reusable(value) and draws.catalog.keeps_values:
-            nodes.append(Node(self, choice, parts, bytes(draws.tape[start:]), value))
-            nodes[-1].leaves = leaves - draws.leaves
-            nodes[-1].height = self.spans + _height_of(parts)
+            node = Node(self, choice, parts, bytes(draws.tape[start:]), value)
+            node.leaves = leaves - draws.leaves
+            node.height = self.spans + _height_of(parts)
         else:
-            nodes.append(Node(self, choice, parts))
+            node = Node(self, choice, parts)
+        nodes.append(node)
         return value
 
     def build(self, draws: Draws, hint: Node | None, parts: list[Node]) -> tuple[Any, Any]:
@@ -87,7 +91,8 @@ class Drawer:
         if draws.random() < 0.5:
             return None
         # The parts stay, because alternatives often take the same arguments.
-        return Node(self, node.choice + draws.pick((1, -1, int(draws.random() * 999))), node.parts)
+        anywhere = int(draws.random() * 999)  # an index wraps around
+        return Node(self, node.choice + draws.pick((1, -1, anywhere)), node.parts)
 
 
 @functools.lru_cache(1 << 12)
@@ -99,12 +104,15 @@ def code_of(number: int) -> bytes:
 def _height_of(parts: Sequence[Node | None]) -> int:
     highest = 0
     for part in filter(None, parts):
-        is_ready = part.code is not None
-        height = part.height if is_ready else part.drawer.spans + _height_of(part.parts)
+        height = part.height
+        if part.code is None:  # only a ready node knows its height
+            height = part.drawer.spans + _height_of(part.parts)
         highest = max(highest, height)
     return highest
 
 
 def first_part(hint: Node | None) -> Node | None:
     """Return the hint for the only part of a node."""
-    return hint.parts[0] if hint is not None and hint.parts else None
+    if hint is None or not hint.parts:
+        return None
+    return hint.parts[0]

@@ -14,9 +14,15 @@ from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 
 _Item = TypeVar("_Item")
 _SWARM_WEIGHTS: Final = (0, 0, 1, 1, 3, 10)
+"""A swarm drops a third of the alternatives, because some undo the progress of others."""
 _MAX_WEIGHED: Final = 24
 """The most alternatives that each get a weight. A swarm keeps a random subset of any more."""
 NO_HINTS: Final[Iterator[Node | None]] = iter(())
+
+
+def weighted(weights: Mapping[_Item, int]) -> tuple[_Item, ...]:
+    """Repeat each item by its weight. Indexing the result is faster than `random.choices`."""
+    return tuple(item for item, weight in weights.items() for _ in range(weight))
 
 
 class Compiler(Protocol):
@@ -87,7 +93,7 @@ class Draws:
 
     def value(self, strategy: Any) -> Any:
         """Return a value of a strategy to code that is not ours."""
-        if self.depth <= 1:
+        if self.depth <= 1:  # each argument of the test gets its own fuel
             self.fuel = self.style.fuel
         value = self.catalog.drawer(strategy).draw(self, next(self.hints, None), self.drawn)
         self.commit()
@@ -101,13 +107,17 @@ class Draws:
         else:
             value = forced
             if self.script is not None:
-                self.scripted(type(forced))
+                self.scripted(type(forced))  # Hypothesis stores forced choices too
             self.tape += choices_to_bytes([forced])
         self.commit()
         return value
 
     def commit(self) -> None:
-        """Record the choices so far. Call this before any code of the user runs."""
+        """Record the choices so far.
+
+        Call this before any code of the user runs, including that of `map` and of preconditions,
+        because it may kill the process.
+        """
         if len(self.tape) > calls.MAX_BYTES:
             self.data.mark_overrun()
         self.record(self.tape)
@@ -125,10 +135,14 @@ class Draws:
 
     def pick(self, items: Sequence[_Item]) -> _Item:
         """Return a random item."""
-        return items[int(self.random() * len(items))]
+        return items[int(self.random() * len(items))]  # faster than `rng.choice`
+
+    def low_index(self, count: int) -> int:
+        """Return a random index below `count`, which is in the first quarter half of the time."""
+        return int(self.random() ** 2 * count)
 
     def count(self, average: float) -> int:
-        """Return a random size with about this average."""
+        """Return a geometrically distributed size with about this average."""
         return int(-math.log(1 - self.random()) * (average + 0.5))
 
     def index(self, drawer: Maker, count: int, hint: Node | None) -> int:

@@ -33,7 +33,9 @@ class FailureHistory:
         self.in_all &= branches
         self.in_any |= branches
         self.size = min(size, self.size)
-        is_due = self.count <= ALWAYS or math.isqrt(self.count) ** 2 == self.count
+        # A second cause may take the same branches, so replays go on, but ever more rarely.
+        is_square = math.isqrt(self.count) ** 2 == self.count
+        is_due = self.count <= ALWAYS or is_square
         return differs or is_smaller or is_due or self.fingerprint is None
 
 

@@ -16,19 +16,28 @@ from fuzzfarm.harness.engines.choices.pool import Near
 from fuzzfarm.harness.engines.choices.states import Fact, Phase
 
 _LIMITS: Final = (1, 2, 3, 4, 6, 10, 20, 48)
+"""The least hit count of each bucket. A loop that runs once more is then rarely a new feature."""
 MARKS: Final = bytes((1 << bisect.bisect(_LIMITS, hits)) >> 1 for hits in range(256))
 """A table from a branch's hit count to one bit for its bucket."""
 SAMPLED: Final = 16
 """One in this many test cases has all its features counted."""
 TRIMS: Final = 6
+"""The attempts to shorten a lead's smallest test case that may fail in a row."""
 RARITY: Final = 1.5
 """The power of its effort by which the weight of a feature is divided."""
 _UNFIT: Final = 0.3
 """The weight of a feature that only rejected or failing test cases have had."""
 _MAX_EDITS: Final = 5
+_EDITS_AFTER_REPEAT: Final = 0.7
+_EDITS_AFTER_NOVELTY: Final = -0.1
+"""These two changes of `Lead.edits` balance when one mutant in eight is a repeat."""
 _MAX_RECENT: Final = 4000
-_ANY_COUNT: Final = 255
+_MARK_BITS: Final = 8
+_ANY_COUNT: Final = (1 << _MARK_BITS) - 1
+"""The mark of a feature that only needs its branch to be taken."""
 _TYPICAL_SIZE: Final = 60
+_FREE_SIZE: Final = 30
+"""It is added to both sizes in a comparison, so that a small test case can double in size."""
 
 
 class FeatureKind(enum.IntEnum):
@@ -41,14 +50,14 @@ class FeatureKind(enum.IntEnum):
     PHASE = enum.auto()
 
 
-_UNMEASURED: Final = {
+_UNMEASURED_SHARES: Final = {
     FeatureKind.BRANCH: 6,
     FeatureKind.COUNT: 3,
     FeatureKind.NEARNESS: 0.5,
     FeatureKind.FACT: 0.3,
     FeatureKind.PHASE: 1,
 }
-_MEASURED: Final = {
+_MEASURED_SHARES: Final = {
     FeatureKind.BRANCH: 2,
     FeatureKind.COUNT: 1,
     FeatureKind.NEARNESS: 4,
@@ -101,7 +110,10 @@ class Lead:
 
 
 class Frontier:
-    """The leads of one test. A counted branch is the integer `place << 8 | mark`."""
+    """The leads of one test. A counted branch is the integer `counter << _MARK_BITS | mark`.
+
+    Integers instead of tuples let `add` compare all branches of an execution in one operation.
+    """
 
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng
@@ -111,7 +123,8 @@ class Frontier:
         self._marks = self._passing_marks = 0
         self._others: set[Feature] = set()
         self._passing_others: set[Feature] = set()
-        self._places: set[int] = set()
+        self._taken: set[int] = set()
+        """The counters of the branches that a passing test case has taken."""
         self._apart: dict[Goal, float] = {}
         self._by_kind: dict[FeatureKind, dict[Hashable, Lead]] = {}
         self._picked: dict[FeatureKind, list[Lead]] = {}
@@ -121,10 +134,10 @@ class Frontier:
 
     def pick(self, *, measures: bool) -> Lead:
         """Return a random lead. Only a measured execution shows nearness and states."""
-        shares = _MEASURED if measures else _UNMEASURED
+        shares = _MEASURED_SHARES if measures else _UNMEASURED_SHARES
         kinds = [kind for kind, leads in self._by_kind.items() if leads]
         (kind,) = self._rng.choices(kinds, [shares[kind] for kind in kinds])
-        if not self._picked.get(kind):
+        if not self._picked.get(kind):  # weighing all leads is slow, so it serves several picks
             leads = [*self._by_kind[kind].values()]
             weights = [lead.weight * lead.effort**-RARITY for lead in leads]
             self._picked[kind] = self._rng.choices(leads, weights, k=4 + len(leads) // 50)
@@ -133,8 +146,12 @@ class Frontier:
     def add(self, sample: KeptCase, coverage: CaseCoverage) -> bool:
         """Record an execution, and return whether it has a new feature."""
         marks = int.from_bytes(coverage.marks, "little")
-        new_marks = marks & ~(self._passing_marks if sample.has_passed else self._marks)
-        new = coverage.others - (self._passing_others if sample.has_passed else self._others)
+        if sample.has_passed:  # it replaces a rejected or failing test case with the same feature
+            new_marks = marks & ~self._passing_marks
+            new = coverage.others - self._passing_others
+        else:
+            new_marks = marks & ~self._marks
+            new = coverage.others - self._others
         self._executions += 1
         if len(self._recent) >= _MAX_RECENT:
             self._recent.clear()
@@ -153,10 +170,10 @@ class Frontier:
             self._passing_others |= new
         for branch in _branches(new_marks.to_bytes(len(coverage.marks), "little")):
             self._open(branch, sample, FeatureKind.COUNT)
-            if branch >> 8 not in self._places:
+            if branch >> _MARK_BITS not in self._taken:
                 self._open(branch | _ANY_COUNT, sample, FeatureKind.BRANCH)
             if sample.has_passed:
-                self._places.add(branch >> 8)
+                self._taken.add(branch >> _MARK_BITS)
         for feature in sorted(new, key=repr):  # the order of a set would make runs differ
             self._open(feature, sample, _OF_STATES.get(type(feature), FeatureKind.BRANCH))
         return True
@@ -168,9 +185,9 @@ class Frontier:
         """
         lead.effort += 1 + sample.size / _TYPICAL_SIZE
         if hash(sample.code) in self._recent:
-            lead.edits = min(lead.edits + 0.7, _MAX_EDITS)
+            lead.edits = min(lead.edits + _EDITS_AFTER_REPEAT, _MAX_EDITS)
             return
-        lead.edits = max(lead.edits - 0.1, 1.0)
+        lead.edits = max(lead.edits + _EDITS_AFTER_NOVELTY, 1.0)
         if sample.has_passed != lead.latest.has_passed or not self._has(lead.feature, coverage):
             return
         if sample.size < lead.smallest.size:
@@ -178,21 +195,25 @@ class Frontier:
             self._shortened = sample
         if sample.size <= lead.smallest.size:
             lead.smallest = sample
-        if self._rng.random() < ((lead.latest.size + 30) / (sample.size + 30)) ** 3:
+        # Most mutations add something, so a larger mutant must be less likely to take over.
+        size_ratio = (lead.latest.size + _FREE_SIZE) / (sample.size + _FREE_SIZE)
+        if self._rng.random() < size_ratio**3:
             lead.latest = sample
             if type(lead.feature) is Near:
                 lead.operands = coverage.nearest.get(lead.feature.goal)
 
     def _has(self, feature: Hashable, coverage: CaseCoverage) -> bool:
         if type(feature) is int:
-            return bool(coverage.marks[feature >> 8] & feature)
+            return bool(coverage.marks[feature >> _MARK_BITS] & feature)
         if type(feature) is Near:
             return coverage.apart.get(feature.goal) == self._apart[feature.goal]
         return feature in coverage.others
 
     def _open(self, feature: Hashable, sample: KeptCase, kind: FeatureKind) -> Lead:
-        lead = Lead(feature, sample, sample, 1.0 if sample.has_passed else _UNFIT)
-        self.leads[feature] = self._by_kind.setdefault(kind, {})[feature] = lead
+        weight = 1.0 if sample.has_passed else _UNFIT
+        lead = Lead(feature, sample, sample, weight)
+        self.leads[feature] = lead
+        self._by_kind.setdefault(kind, {})[feature] = lead
         if sample.has_passed:
             self.unstored[feature] = None
         return lead
@@ -207,7 +228,8 @@ class Frontier:
                 lead.effort += times
                 if sample.size < lead.smallest.size:
                     lead.smallest = sample
-                    lead.latest = sample if lead.trims else lead.latest
+                    if lead.trims:  # afterwards, `latest` has changes that are worth keeping
+                        lead.latest = sample
 
     def _approach(self, sample: KeptCase, coverage: CaseCoverage) -> bool:
         is_nearer = False
@@ -219,9 +241,8 @@ class Frontier:
             is_nearer = True
             self._picked.pop(FeatureKind.NEARNESS, None)
             if distance or type(goal) is str:
-                self._open(
-                    Near(goal), sample, FeatureKind.NEARNESS
-                ).operands = coverage.nearest.get(goal)
+                lead = self._open(Near(goal), sample, FeatureKind.NEARNESS)
+                lead.operands = coverage.nearest.get(goal)
             elif self._by_kind.get(FeatureKind.NEARNESS, {}).pop(Near(goal), None):
                 # A comparison that is satisfied at last need not lead to a branch of its own.
                 self._open(Near(goal), sample, FeatureKind.FACT)
@@ -229,4 +250,5 @@ class Frontier:
 
 
 def _branches(marks: bytes) -> list[int]:
-    return [place << 8 | marks[place] for place in itertools.compress(itertools.count(), marks)]
+    counters = itertools.compress(itertools.count(), marks)
+    return [counter << _MARK_BITS | marks[counter] for counter in counters]

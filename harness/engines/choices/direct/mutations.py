@@ -6,14 +6,19 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.choices.direct.draws import Draws
-from fuzzfarm.harness.engines.choices.direct.nodes import Edit, Maker, Node, NodeIndex, Site, edited
+from fuzzfarm.harness.engines.choices.direct.draws import Draws, weighted
+from fuzzfarm.harness.engines.choices.direct.nodes import Edit, Maker, Node, NodeIndex, Path, edited
 
 STACKED: Final = 0.35
 """The probability of each further mutation of the same test case."""
 MAX_ITEMS: Final = 400
+"""The longest sequence that mutations make."""
 MAX_DONORS: Final = 60
+"""The most nodes that a drawer keeps from finds."""
 _COPIES: Final = (1, 1, 1, 2, 3, 5, 9, 17, 40)
+"""The numbers of copies of a run. Several lie just above a power of two, a usual capacity."""
+_MAX_COPIED: Final = 60
+"""The number of copied items after which a run gets no further copy."""
 Parts = list[Node | None]
 
 
@@ -22,28 +27,34 @@ def mutant(parent: NodeIndex, draws: Draws, least_edits: int = 1) -> Node | None
     edits: list[Edit] = []
     while parent.sites and (len(edits) < least_edits or draws.random() < STACKED):
         edits += draws.pick(_MUTATIONS)(parent, draws)
+    if not edits:
+        return None
     # An edit relies on the kind of its node, which another edit of that node may change.
-    return edited(parent.root, [*dict(edits).items()]) if edits else None
+    last_of_each_node = dict(edits)
+    return edited(parent.root, [*last_of_each_node.items()])
 
 
 def shortened(parent: NodeIndex, draws: Draws) -> Node | None:
     """Return the hints for a mutant with fewer items or steps, or None if all lists are short."""
-    sites = [site for site in parent.sequences if len(site[1].parts) > 3]
+    sites = [(path, node) for path, node in parent.sequences if len(node.parts) > 3]
     if not sites:
         return None
-    site = draws.pick(sites)
-    parts = list(site[1].parts)
-    length = 1 + int(draws.random() ** 2 * (len(parts) - 1))
-    start = draws.pick((0, len(parts) - length, int(draws.random() * (len(parts) - length))))
+    path, node = draws.pick(sites)
+    parts = list(node.parts)
+    length = 1 + draws.low_index(len(parts) - 1)
+    last_start = len(parts) - length
+    start = draws.pick((0, last_start, int(draws.random() * last_start)))
     del parts[start : start + length]
-    return edited(parent.root, put(site, site[1].with_parts(parts)))
+    return edited(parent.root, put(path, node.with_parts(parts)))
 
 
 def extended(parent: NodeIndex, draws: Draws) -> Node:
     """Return the hints for a state machine's test case with a few more steps at its end."""
     start, steps = parent.root.parts
     more = [None] * draws.pick((1, 1, 1, 2, 3, 5))
-    return parent.root.with_parts([start, steps and steps.with_parts([*steps.parts, *more])])
+    if steps is not None:
+        steps = steps.with_parts([*steps.parts, *more])
+    return parent.root.with_parts([start, steps])
 
 
 def donate(found: NodeIndex, rng: random.Random) -> None:
@@ -54,16 +65,16 @@ def donate(found: NodeIndex, rng: random.Random) -> None:
         drawer.donors.append(rng.choice(nodes))
 
 
-def put(site: Site, node: Node | None) -> list[Edit]:
+def put(path: Path, node: Node | None) -> list[Edit]:
     """Return the edit that replaces a node."""
-    return [(site[0], lambda _: node)]
+    return [(path, lambda _: node)]
 
 
 def _vary(parent: NodeIndex, draws: Draws) -> list[Edit]:
     if not parent.choices:
         return []
-    site = draws.pick(parent.choices)
-    return put(site, site[1].drawer.varied(site[1], draws))
+    path, node = draws.pick(parent.choices)
+    return put(path, node.drawer.varied(node, draws))
 
 
 def _rename(parent: NodeIndex, draws: Draws) -> list[Edit]:
@@ -80,7 +91,8 @@ def _rename(parent: NodeIndex, draws: Draws) -> list[Edit]:
 
 
 def _redraw(parent: NodeIndex, draws: Draws) -> list[Edit]:
-    return put(draws.pick(parent.sites), None)
+    path, _ = draws.pick(parent.sites)
+    return put(path, None)
 
 
 def _relate(parent: NodeIndex, draws: Draws) -> list[Edit]:
@@ -88,36 +100,41 @@ def _relate(parent: NodeIndex, draws: Draws) -> list[Edit]:
 
     The other node may be above or below it, which nests or flattens a recursive value.
     """
-    site = draws.pick(parent.sites)
-    old = site[1]
-    others = [draws.pick(parent.sites)[1] for _ in range(3)]
-    others.insert(draws.pick((0, 0, 3)), draws.pick(parent.by_drawer[old.drawer]))
+    path, old = draws.pick(parent.sites)
+    sites = [draws.pick(parent.sites) for _ in range(3)]
+    others = [node for _, node in sites]
+    # A node of the same strategy always fits, so it usually gets the first try.
+    rank = draws.pick((0, 0, len(others)))
+    others.insert(rank, draws.pick(parent.by_drawer[old.drawer]))
     for other in others:
         if other is old or type(other.drawer) is not type(old.drawer):
             continue
         if draws.random() < 0.65:
-            return put(site, other)
+            return put(path, other)
         if other.drawer.is_primitive:
-            return put(site, other.drawer.varied(other, draws))
-        return put(site, edited(other, _vary(NodeIndex(other), draws)))
+            return put(path, other.drawer.varied(other, draws))
+        return put(path, edited(other, _vary(NodeIndex(other), draws)))
     return []
 
 
 def _borrow(parent: NodeIndex, draws: Draws) -> list[Edit]:
-    site = draws.pick(parent.sites)
-    donors = site[1].drawer.donors
-    return put(site, draws.pick(donors)) if donors else []
+    path, node = draws.pick(parent.sites)
+    if not node.drawer.donors:
+        return []
+    return put(path, draws.pick(node.drawer.donors))
 
 
 def _wrap(parent: NodeIndex, draws: Draws) -> list[Edit]:
     """Put a subtree inside another value of its strategy, which makes a recursive value deeper."""
-    site = draws.pick(parent.sites)
-    drawer = site[1].drawer
-    if not site[1].parts or not drawer.donors:
+    path, inner = draws.pick(parent.sites)
+    drawer = inner.drawer
+    if not inner.parts or not drawer.donors:
         return []
     outer = draws.pick(drawer.donors)
-    places = [place for place in NodeIndex(outer).sites if type(place[1].drawer) is type(drawer)]
-    return put(site, edited(outer, put(draws.pick(places), site[1]))) if places else []
+    slots = [slot for slot, node in NodeIndex(outer).sites if type(node.drawer) is type(drawer)]
+    if not slots:
+        return []
+    return put(path, edited(outer, put(draws.pick(slots), inner)))
 
 
 def _in_sequence(
@@ -134,14 +151,16 @@ def _in_sequence(
         if not parent.sequences:
             return []
         # Outer sequences come first, and would be outnumbered by those in their items.
-        path, _ = parent.sequences[int(draws.random() ** 2 * len(parent.sequences))]
+        path, _ = parent.sequences[draws.low_index(len(parent.sequences))]
         return [(path, changed)]
 
     return mutation
 
 
 def _gap(parts: Parts, draws: Draws) -> int:
-    return len(parts) if draws.random() < 0.4 else int(draws.random() * (len(parts) + 1))
+    if draws.random() < 0.4:  # steps at the end keep the state that the parent has reached
+        return len(parts)
+    return int(draws.random() * (len(parts) + 1))
 
 
 def _run(parts: Sequence[Node | None], draws: Draws) -> slice:
@@ -157,7 +176,10 @@ def _insert(parts: Parts, _drawer: Maker, draws: Draws) -> None:
 
 def _delete(parts: Parts, _drawer: Maker, draws: Draws) -> None:
     run = _run(parts, draws)
-    del parts[run.start : None if draws.random() < 0.25 else run.stop]
+    if draws.random() < 0.25:
+        del parts[run.start :]
+    else:
+        del parts[run]
 
 
 def _repeat(parts: Parts, _drawer: Maker, draws: Draws) -> None:
@@ -167,17 +189,22 @@ def _repeat(parts: Parts, _drawer: Maker, draws: Draws) -> None:
     if not items:
         parts.append(None)
         return
-    varying = draws.pick(items) if draws.random() < 0.6 else None
+    varying = None
+    if draws.random() < 0.6:
+        varying = draws.pick(items)
     while varying is not None and varying.parts:
         varying = draws.pick(varying.parts)
     step = draws.pick((1, 1, -1, 0, 0))
     copies = []
-    for number in range(1, 1 + min(draws.pick(_COPIES), 1 + 60 // len(items))):
+    count = min(draws.pick(_COPIES), 1 + _MAX_COPIED // len(items))
+    for number in range(1, count + 1):
         if varying is None:
             copies += items
         else:
             copies += [_shifted(item, varying.drawer, number * step) for item in items]
-    gap = run.stop if draws.random() < 0.7 else _gap(parts, draws)
+    gap = run.stop
+    if draws.random() >= 0.7:
+        gap = _gap(parts, draws)
     parts[gap:gap] = copies
 
 
@@ -186,7 +213,9 @@ def _shifted(node: Node | None, drawer: Maker, offset: int) -> Node | None:
     if node is None:
         return None
     if node.drawer is drawer:
-        return Node(drawer, node.choice + offset) if offset and type(node.choice) is int else None
+        if offset and type(node.choice) is int:
+            return Node(drawer, node.choice + offset)
+        return None
     if not node.parts:
         return node
     return node.with_parts([_shifted(part, drawer, offset) for part in node.parts])
@@ -205,8 +234,10 @@ def _splice(parts: Parts, drawer: Maker, draws: Draws) -> None:
     gap = _gap(parts, draws)
     if draws.random() < 0.6:  # the end of a short find is the part that matters
         parts += other[int(draws.random() * len(other)) :]
+    elif draws.random() < 0.4:
+        parts[gap:gap] = other
     else:
-        parts[gap:gap] = other if draws.random() < 0.4 else other[_run(other, draws)]
+        parts[gap:gap] = other[_run(other, draws)]
 
 
 _WEIGHTS: Final = {
@@ -222,4 +253,4 @@ _WEIGHTS: Final = {
     _in_sequence(_move): 1,
     _in_sequence(_splice): 4,
 }
-_MUTATIONS: Final = [mutation for mutation, weight in _WEIGHTS.items() for _ in range(weight)]
+_MUTATIONS: Final = weighted(_WEIGHTS)

@@ -7,6 +7,7 @@ import datetime
 import decimal
 import enum
 import fractions
+import operator
 import uuid
 from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Final, Protocol
@@ -65,6 +66,7 @@ class Node:
 
 Path = tuple[int, ...]
 Site = tuple[Path, Node]
+"""A plain tuple, because a named one would slow down the indexing of every node."""
 Change = Callable[[Node], Node | None]
 Edit = tuple[Path, Change]
 
@@ -84,23 +86,24 @@ class NodeIndex:
         for position, node in enumerate(parent.parts):
             if node is None:
                 continue
-            site = ((*above, position), node)
+            path = (*above, position)
+            site = (path, node)
             if node.choice is not None:
                 self.choices.append(site)
             elif node.drawer.is_sequence:
                 self.sequences.append(site)
-            elif not node.parts:
+            elif not node.parts:  # a constant
                 continue
             self.sites.append(site)
             self.by_drawer[node.drawer].append(node)
             if node.parts:
-                self._add(*site)
+                self._add(path, node)
 
 
 def edited(root: Node, edits: Sequence[Edit]) -> Node | None:
     """Return a tree with these edits. Inner nodes change first, so that all paths stay valid."""
     result: Node | None = root
-    for path, change in sorted(edits, key=lambda edit: edit[0], reverse=True):
+    for path, change in sorted(edits, key=operator.itemgetter(0), reverse=True):
         result = _changed(result, path, change)
     return result
 
@@ -111,7 +114,8 @@ def _changed(node: Node | None, path: Path, change: Change) -> Node | None:
     if not path:
         return change(node)
     parts = list(node.parts)
-    parts[path[0]] = _changed(parts[path[0]], path[1:], change)
+    position = path[0]
+    parts[position] = _changed(parts[position], path[1:], change)
     return node.with_parts(parts)
 
 

@@ -24,23 +24,32 @@ def recent(feedback: Feedback, draws: Draws) -> Operands | None:
     pairs = feedback.operands
     if feedback.nearest and draws.random() < 0.5:  # each location once, however long its loop is
         pairs = [*feedback.nearest.values()]
-    return pairs[-1 - int(draws.random() ** 2 * len(pairs))] if pairs else None
+    if not pairs:
+        return None
+    return pairs[-1 - draws.low_index(len(pairs))]
 
 
 def matched(parent: NodeIndex, pair: Operands, draws: Draws) -> Node | None:
     """Return the hints for a mutant that may change a comparison, or None if there is no clue."""
     if not subject_files.usable([pair]):
         return None
-    old, new = pair if draws.random() < 0.7 else pair[::-1]
+    old, new = pair
+    if draws.random() >= 0.7:  # code usually has the input on the left, but not always
+        old, new = new, old
     is_number = type(old) is int
     if is_number and max(abs(old), abs(new)).bit_length() > _MAX_BITS:
         return None
-    # An ordering may flip only next to the other operand.
-    beside = draws.pick((0, 0, 0, 1, -1)) if is_number else 0
-    edits = _replacements(parent, old, new + beside if beside else new, draws)
-    edits = edits or _replacements(parent, new, old + beside if beside else old, draws)
+    near_old = old
+    near_new = new
+    if is_number and (offset := draws.pick((0, 0, 0, 1, -1))):
+        # An ordering may flip only next to the other operand.
+        near_old = old + offset
+        near_new = new + offset
+    edits = _replacements(parent, old, near_new, draws)
+    if not edits:
+        edits = _replacements(parent, new, near_old, draws)
     if is_number and (not edits or draws.random() < 0.25):
-        edits = _shift(parent, new + beside - old, draws)
+        edits = _shift(parent, near_new - old, draws)
     elif not edits:
         edits = _overwrite(parent, new, draws)
     elif draws.random() < 0.7:
@@ -51,33 +60,35 @@ def matched(parent: NodeIndex, pair: Operands, draws: Draws) -> Node | None:
 def _replacements(parent: NodeIndex, old: Any, new: Any, draws: Draws) -> list[Edit]:
     edits: list[Edit] = []
     is_small = type(old) is int and max(abs(old), abs(new)) < _SMALL
-    for site in parent.choices:
-        node = site[1]
+    for path, node in parent.choices:
         if (
             type(node.drawer) is SampledDrawer
             and type(node.value) is type(old)
             and node.value == old
         ):
             hint = node.drawer.hint_for(new)
-            edits += put(site, hint) if hint else []
+            if hint is not None:
+                edits += put(path, hint)
         if not node.drawer.is_primitive:
             continue
         kind = type(node.choice)
         if kind is bytes or (kind is str and not is_small):
             if variants := replaced(node.choice, old, new, draws.rng):
-                edits += put(site, Node(node.drawer, draws.pick(variants)))
+                edits += put(path, Node(node.drawer, draws.pick(variants)))
         elif kind is type(old) and node.choice == old:
-            edits += put(site, Node(node.drawer, new))
+            edits += put(path, Node(node.drawer, new))
     return edits
 
 
 def _shift(parent: NodeIndex, offset: int, draws: Draws) -> list[Edit]:
     """Change a number or a length, because the operand may be a sum, a remainder or a size."""
     if parent.sequences and 0 < offset < MAX_ITEMS and draws.random() < 0.25:
-        site = draws.pick(parent.sequences)
-        parts = site[1].parts
-        item = draws.pick(parts) if parts and draws.random() < 0.5 else None
-        return put(site, site[1].with_parts([*parts, *[item] * offset][:MAX_ITEMS]))
+        path, sequence = draws.pick(parent.sequences)
+        item = None
+        if sequence.parts and draws.random() < 0.5:
+            item = draws.pick(sequence.parts)
+        longer = [*sequence.parts] + [item] * offset
+        return put(path, sequence.with_parts(longer[:MAX_ITEMS]))
     kinds = (int, str, bytes) if draws.random() < 0.3 else (int,)
     sites = [
         (path, node)
@@ -86,16 +97,16 @@ def _shift(parent: NodeIndex, offset: int, draws: Draws) -> list[Edit]:
     ]
     if not sites:
         return []
-    site = draws.pick(sites)
-    return put(site, Node(site[1].drawer, moved(site[1].choice, offset)))
+    path, node = draws.pick(sites)
+    return put(path, Node(node.drawer, moved(node.choice, offset)))
 
 
 def _overwrite(parent: NodeIndex, new: Any, draws: Draws) -> list[Edit]:
     """Try the operand as any value, because the code may have normalized what it compared."""
-    sites = [site for site in parent.choices if type(site[1].choice) is type(new)]
+    sites = [(path, node) for path, node in parent.choices if type(node.choice) is type(new)]
     if not sites:
         return []
-    site = draws.pick(sites)
+    path, node = draws.pick(sites)
     if type(new) is str:
         new = draws.pick((new, new, new.lower(), new.upper()))
-    return put(site, Node(site[1].drawer, new))
+    return put(path, Node(node.drawer, new))

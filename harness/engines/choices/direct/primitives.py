@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import enum
 import math
 import struct
 from typing import Any, ClassVar, Final
 
 from fuzzfarm.harness.engines.choices.direct.drawers import Drawer, code_of
-from fuzzfarm.harness.engines.choices.direct.draws import Draws
+from fuzzfarm.harness.engines.choices.direct.draws import Draws, weighted
 from fuzzfarm.harness.engines.choices.direct.nodes import Node
 from fuzzfarm.targets.support.libraries.hypothesis_internals import calls
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import choice_permitted
@@ -16,10 +17,52 @@ from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 _STOCK: Final = 300
 """The number of values from Hypothesis's distribution that a drawer keeps, as they are costly."""
 _RESTOCK: Final = 0.1
+"""The least probability of asking Hypothesis for a value instead of taking one from the stock."""
+_FIRST_STOCK: Final = 50
+"""That probability starts at 1, and falls in proportion as the stock grows to this size."""
 _FEW: Final = 32
 """The size of a range of integers up to which they are treated as alternatives."""
 _STEPS: Final = (1, 1, -1, -1, 2, -2, 3, 8)
+_UNBOUNDED_BITS: Final = 65
+"""The powers of two to try without bounds. They include the limits of 64-bit integers."""
+_EVERYDAY: Final = 1000.0
+_ALPHABET_PREFIXES: Final = (128, 128, 128, 128, 256, 0x3000, 0x110000)
+"""How many of an alphabet's first characters to choose from: mostly ASCII, and rarely all."""
 _MAX_CHARACTERS: Final = 1000
+
+
+class _IntegerWay(enum.Enum):
+    ASCENDING = enum.auto()
+    NEAR_ZERO = enum.auto()
+    NEAR_POWER_OF_TWO = enum.auto()
+    AS_IN_HYPOTHESIS = enum.auto()
+    UNIFORM = enum.auto()
+
+
+class _StringWay(enum.Enum):
+    AS_IN_HYPOTHESIS = enum.auto()
+    WORDS_OF_THE_CODE = enum.auto()
+    FEW_CHARACTERS = enum.auto()
+    ANY_CHARACTERS = enum.auto()
+
+
+_INTEGER_WAYS: Final = weighted(
+    {
+        _IntegerWay.ASCENDING: 1,
+        _IntegerWay.NEAR_ZERO: 1,
+        _IntegerWay.NEAR_POWER_OF_TWO: 1,
+        _IntegerWay.AS_IN_HYPOTHESIS: 2,
+        _IntegerWay.UNIFORM: 3,
+    }
+)
+_STRING_WAYS: Final = weighted(
+    {
+        _StringWay.AS_IN_HYPOTHESIS: 2,
+        _StringWay.WORDS_OF_THE_CODE: 1,
+        _StringWay.FEW_CHARACTERS: 1,
+        _StringWay.ANY_CHARACTERS: 2,
+    }
+)
 
 
 class PrimitiveDrawer(Drawer):
@@ -42,11 +85,15 @@ class PrimitiveDrawer(Drawer):
             value = self.fitted(hint.choice, draws)
         if value is None:
             value = self.fresh(draws)
+        # Only integers recur often enough to cache their serialization.
         code = code_of(value) if type(value) is int else choices_to_bytes((value,))
         draws.tape += code
         if type(value) is float and math.isnan(value):
+            # Hypothesis makes a new object for each NaN, which matters because containers compare
+            # a NaN by its identity. The node is therefore not ready.
             nodes.append(Node(self, value))
-            return struct.unpack("!d", code[1:])[0]  # each NaN of Hypothesis is a new object
+            (copy,) = struct.unpack("!d", code[1:])
+            return copy
         nodes.append(Node(self, value, (), code, value))
         return value
 
@@ -57,7 +104,7 @@ class PrimitiveDrawer(Drawer):
     def fresh(self, draws: Draws) -> Any:
         """Return a value from Hypothesis's distribution, which has constants and special cases."""
         stock = self._stock
-        if draws.random() > max(_RESTOCK, 1 - len(stock) / 50):
+        if draws.random() > max(_RESTOCK, 1 - len(stock) / _FIRST_STOCK):
             return draws.pick(stock)
         stock.append(calls.usual_choice(draws.data, self.kind, self.constraints))
         del stock[:-_STOCK]
@@ -82,7 +129,7 @@ class BooleanDrawer(PrimitiveDrawer):
         return draws.random() < probability
 
 
-class Float(PrimitiveDrawer):
+class FloatDrawer(PrimitiveDrawer):
     """A drawer of floating-point numbers."""
 
     kind = "float"
@@ -92,8 +139,8 @@ class Float(PrimitiveDrawer):
         """Return a random number, which is sometimes of an everyday size."""
         if draws.random() < 0.7:
             return super().fresh(draws)
-        least = max(self.constraints["min_value"], -1000.0)
-        most = min(self.constraints["max_value"], 1000.0)
+        least = max(self.constraints["min_value"], -_EVERYDAY)
+        most = min(self.constraints["max_value"], _EVERYDAY)
         rounded = round(draws.rng.uniform(least, most), draws.pick((0, 1, 2, 20)))
         return self.fitted(rounded, draws) or super().fresh(draws)
 
@@ -110,8 +157,12 @@ class IntegerDrawer(PrimitiveDrawer):
         most = constraints["max_value"]
         self._least = -math.inf if least is None else least
         self._most = math.inf if most is None else most
-        self._count: int = 0 if least is None or most is None else most - least + 1
+        self._count = 0
+        """The number of permitted values, or 0 if a bound is missing."""
+        if least is not None and most is not None:
+            self._count = most - least + 1
         self._origin = min(max(0, self._least), self._most)
+        """The permitted value that is nearest to 0."""
 
     def fitted(self, value: Any, _draws: Draws) -> Any:
         """Return the nearest permitted value."""
@@ -121,17 +172,18 @@ class IntegerDrawer(PrimitiveDrawer):
         """Return a random integer. A swarm keeps to one way, such as ascending numbers."""
         if 0 < self._count <= _FEW:
             return self._least + draws.index(self, self._count, None)
-        way = draws.index(self, 8, None)
+        way = _INTEGER_WAYS[draws.index(self, len(_INTEGER_WAYS), None)]
         earlier = draws.earlier.get(self)
-        if way == 0 and earlier:
+        if way is _IntegerWay.ASCENDING and earlier:
+            # One step for the whole test case makes a sorted sequence, which chance rarely does.
             step = draws.local.setdefault((self, way), draws.pick(_STEPS))
             value = earlier[-1].choice + step
-        elif way == 1:
+        elif way is _IntegerWay.NEAR_ZERO:
             value = self._origin + draws.count(4) * draws.pick((1, 1, -1))
-        elif way == 2:
-            bits = int(draws.random() * (self._count.bit_length() or 65))
+        elif way is _IntegerWay.NEAR_POWER_OF_TWO:
+            bits = int(draws.random() * (self._count.bit_length() or _UNBOUNDED_BITS))
             value = draws.pick((1, 1, -1)) * (1 << bits) + draws.pick((-1, 0, 0, 1))
-        elif way <= 4:
+        elif way is not _IntegerWay.UNIFORM:  # this also starts an ascending sequence
             return super().fresh(draws)
         elif self._count:
             return self._least + draws.rng.randrange(self._count)
@@ -139,6 +191,7 @@ class IntegerDrawer(PrimitiveDrawer):
             size = draws.rng.getrandbits(draws.pick((5, 7, 10, 16, 32)))
             value = self._origin + draws.pick((size, -size))
         if not self._least <= value <= self._most:
+            # Mirror it first, or every value of the wrong sign would become the bound.
             value = self.fitted(2 * self._origin - value, draws)
         return value
 
@@ -152,7 +205,7 @@ class IntegerDrawer(PrimitiveDrawer):
         return super().varied(node, draws)
 
 
-class Bytes(PrimitiveDrawer):
+class BytesDrawer(PrimitiveDrawer):
     """A drawer of byte strings."""
 
     kind = "bytes"
@@ -167,16 +220,17 @@ class Bytes(PrimitiveDrawer):
 
     def fresh(self, draws: Draws) -> Any:
         """Return a random string, which may consist of few characters or of the code's words."""
-        way = draws.index(self, 6, None)
+        way = _STRING_WAYS[draws.index(self, len(_STRING_WAYS), None)]
         empty = self.value_type()
-        if way <= 1:
+        if way is _StringWay.AS_IN_HYPOTHESIS:
             return super().fresh(draws)
-        if way == 2:
+        if way is _StringWay.WORDS_OF_THE_CODE:
             return self.fitted(draws.catalog.values.with_words(empty), draws)
         least = self.constraints["min_size"]
         most = self.constraints["max_size"]
-        size = min(least + draws.count(min(5, (most - least) / 2) * draws.growth), most)
-        if way > 3:
+        average_extra = min(5, (most - least) / 2) * draws.growth
+        size = min(least + draws.count(average_extra), most)
+        if way is _StringWay.ANY_CHARACTERS:
             return self._random_items(size, draws)
         if (self, way) not in draws.local:
             draws.local[self, way] = [self._random_items(1, draws) for _ in range(3)]
@@ -191,10 +245,11 @@ class Bytes(PrimitiveDrawer):
         if chance < 0.25:
             return Node(self, draws.catalog.values.with_words(text))
         if chance < 0.4:
-            piece = text[start:end] * draws.pick((0, 0, 0, 2, 3, 9, 33))
+            copies = draws.pick((0, 0, 0, 2, 3, 9, 33))
+            piece = text[start:end] * copies
         elif chance < 0.5 and self.donors:
-            other = draws.pick(self.donors).choice
-            piece = other[int(draws.random() ** 2 * len(other)) :] + text[start:end]
+            donor = draws.pick(self.donors).choice
+            piece = donor[draws.low_index(len(donor)) :] + text[start:end]
         else:
             return super().varied(node, draws)
         return Node(self, text[:start] + piece + text[end:])
@@ -203,7 +258,7 @@ class Bytes(PrimitiveDrawer):
         return draws.rng.randbytes(count)
 
 
-class Text(Bytes):
+class TextDrawer(BytesDrawer):
     """A drawer of text."""
 
     kind = "string"
@@ -228,13 +283,16 @@ class Text(Bytes):
 
     def _random_items(self, count: int, draws: Draws) -> str:
         known = self._characters
-        for _ in range(count if len(known) < _MAX_CHARACTERS else 1):
-            common = draws.pick((128, 128, 128, 128, 256, 0x3000, 0x110000))
-            known.append(calls.character(self.constraints, draws.rng, common))
+        # Looking up a permitted character is slow, so a full stock gets only one for each string.
+        new = count if len(known) < _MAX_CHARACTERS else 1
+        for _ in range(new):
+            limit = draws.pick(_ALPHABET_PREFIXES)
+            known.append(calls.character(self.constraints, draws.rng, limit))
         del known[:-_MAX_CHARACTERS]
         return "".join(draws.rng.choices(known, k=count))
 
 
 BY_KIND: Final = {
-    drawer.kind: drawer for drawer in (BooleanDrawer, IntegerDrawer, Float, Bytes, Text)
+    drawer.kind: drawer
+    for drawer in (BooleanDrawer, IntegerDrawer, FloatDrawer, BytesDrawer, TextDrawer)
 }

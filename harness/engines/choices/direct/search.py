@@ -36,9 +36,11 @@ MEASURED_RANDOM: Final = 0.3
 MAX_DISAGREEMENTS: Final = 4
 """The number of differing replays at which a test is left to Hypothesis."""
 MAX_WAITING: Final = 2000
+"""The most test cases of the corpus that wait to become leads. The oldest are dropped."""
 ITEM_BYTES: Final = 400
 """A generous estimate of the memory of a lead or a kept choice, which must not look like a leak."""
 _TAKEN: Final = bytes(map(bool, range(256)))
+"""A table that drops the hit counts, so that a failure in a longer loop does not look new."""
 _RANDOM_STYLES: Final = [
     Style(growth, reuse, swarm, fuel)
     for growth, fuel in ((0.3, 30), (1, 60), (1, 200), (1, 400), (2, 200), (4, 200), (12, 400))
@@ -110,17 +112,20 @@ class DirectSearch:
                     return
 
     def _begin(self, catalog: Catalog) -> None:
-        self._runner, self._frontier = DirectRunner(catalog), Frontier(self._rng)
+        self._runner = DirectRunner(catalog)
+        self._frontier = Frontier(self._rng)
         self._waiting = collections.deque[PooledCase](self._explorer.pool.entries, MAX_WAITING)
         # A batch of a slow test ends before the work on one lead is done.
-        self._measured, self._unmeasured = self._mutants(), self._mutants()
+        self._measured = self._mutants()
+        self._unmeasured = self._mutants()
 
     def _note_entry(self) -> None:
         if self.is_usable and not self._is_replaying:
             self._waiting.append(self._explorer.pool.entries[-1])
 
     def _run_batch(self, cases: Iterator[object], goes_on: GoesOn, *, measures: bool) -> None:
-        self._measures, before = measures, self.disagreements
+        self._measures = measures
+        before = self.disagreements
         with calls.batch(self._explorer.case.state):
             for _ in cases:
                 if self.disagreements > before or self.is_blocked or not goes_on():
@@ -147,7 +152,9 @@ class DirectSearch:
 
     def _adopt_entries(self) -> Iterator[KeptCase]:
         """Run a few test cases that the corpus or another strategy has supplied."""
-        for _ in range(min(len(self._waiting), MUTANTS) if self._measures else 0):
+        if not self._measures:  # each runs only once, so it must show all its features
+            return
+        for _ in range(min(len(self._waiting), MUTANTS)):
             entry = self._waiting.pop()
             if entry.owned and not entry.has_failed:
                 yield self._run(self._runner.scripted(entry.choices), None)
@@ -155,7 +162,9 @@ class DirectSearch:
     def _pursue(self, lead: Lead) -> Iterator[KeptCase]:
         if self._measures or type(lead.feature) is int:
             yield from self._trim(lead)
-        from_smallest = self._rng.random() * lead.edits < (0.9 if lead.is_final_state else 0.5)
+        # Many edits mean that the mutants of the smallest test case have begun to repeat.
+        share_of_smallest = 0.9 if lead.is_final_state else 0.5
+        from_smallest = self._rng.random() * lead.edits < share_of_smallest
         parent = NodeIndex(lead.smallest.root if from_smallest else lead.latest.root)
         if from_smallest:
             mutations.donate(parent, self._rng)
@@ -184,7 +193,9 @@ class DirectSearch:
             parent = NodeIndex(sample.root)
             draws = self._draws_after(parent)
             pair = operands.recent(self._explorer.feedback, draws)
-            hint = None if pair is None else operands.matched(parent, pair, draws)
+            if pair is None:
+                return
+            hint = operands.matched(parent, pair, draws)
             if hint is None:
                 return
             sample = self._run(draws, hint, lead)
@@ -212,9 +223,9 @@ class DirectSearch:
         is_fit = result.status is not Status.OVERRUN and not is_costly
         leads = len(self._frontier.leads)
         if is_fit and self._frontier.add(sample, coverage):
-            explorer.note_memory(
-                ITEM_BYTES * (len(self._frontier.leads) - leads + len(sample.code) // 2)
-            )
+            new_leads = len(self._frontier.leads) - leads
+            choices = len(sample.code) // 2  # a small integer takes two bytes
+            explorer.note_memory(ITEM_BYTES * (new_leads + choices))
             self._note_find(sample, draws)
         if result.error is not None:
             self._confirm(result, result.error, coverage)
@@ -266,15 +277,19 @@ class DirectSearch:
             self._stored.add(hash(code))
         found = explorer.replay(choices)
         self._is_replaying = False
-        self.is_blocked |= explorer.failed and explorer.fingerprint is None
+        if explorer.failed and explorer.fingerprint is None:  # for example, the sandbox stopped it
+            self.is_blocked = True
         self._replays += 1
         passed = explorer.passed
-        if explorer.failed or (passed is not None and (has_failed or stored(passed) == code)):
-            self.disagreements += explorer.failed != has_failed
+        is_comparable = passed is not None and (has_failed or stored(passed) == code)
+        if explorer.failed or is_comparable:
+            if explorer.failed != has_failed:
+                self.disagreements += 1
         elif explorer.case.held is None:
             # The drawers only estimate the depth of nesting, so a few rejections are expected.
             self._rejected_replays += 1
-            self.disagreements += self._rejected_replays > 2 + self._replays / 10
+            if self._rejected_replays > 2 + self._replays / 10:
+                self.disagreements += 1
         if found is not None:
             self._keep(found)
 

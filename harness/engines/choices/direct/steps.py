@@ -80,7 +80,10 @@ class MachineDrawer(Drawer):
                 invariant(machine)
             if not machines.is_initializing(machine) or done >= definition.most_steps:
                 return done
-            if len(draws.tape) > machines.MAX_BYTES or (draws.script and draws.scripted(bool)):
+            # Hypothesis would stop here, and a machine that is not initialized tests nothing.
+            if len(draws.tape) > machines.MAX_BYTES:
+                draws.reject()
+            if draws.script and draws.scripted(bool):
                 draws.reject()
             draws.tape += machines.GO_ON
             machines.initialize(machine, draws.data, self._initializers)
@@ -100,10 +103,12 @@ class MachineDrawer(Drawer):
         most = definition.most_steps - done
         tape = draws.tape
         rules = self._rules
+        # Hypothesis decides at the first step which rules its own swarm disables. Ours has chosen
+        # already, so the tape enables them all.
         opening = machines.GO_ON + machines.ENABLE_ALL
         for hint in _hints(draws, planned, steps, least, most):
             mark = len(tape)
-            if draws.script is not None:
+            if draws.script is not None:  # a stored test case may have disabled rules
                 tape += machines.GO_ON
                 draws.drawn = []
                 index = machines.read_rule(machine, draws.data)
@@ -114,12 +119,14 @@ class MachineDrawer(Drawer):
                 tape += opening
                 index = hint.choice % len(rules)
                 if not _select(rules[index], machine, draws):
-                    del tape[mark:]
+                    del tape[mark:]  # a mutation has disabled this step, but later ones may fit
                     continue
             opening = machines.GO_ON
             rule = rules[index]
             arguments = self._draw_arguments(index, machine, draws, hint, steps)
-            later = draws.drawn = []
+            # A rule with `st.data()` draws while it runs, and those draws belong to its step.
+            later: list[Node] = []
+            draws.drawn = later
             draws.commit()
             try:
                 result = rule.function(machine, **arguments)
@@ -133,7 +140,7 @@ class MachineDrawer(Drawer):
 
     def _random_rule(self, machine: Any, draws: Draws) -> int:
         rules = self._rules
-        draws.fuel = 1
+        draws.fuel = 1  # the last step's arguments may have used it up, which disables the swarm
         if draws.random() < _NEW_PHASE:
             draws.local.pop(self, None)
         for _ in range(_ATTEMPTS):
@@ -153,16 +160,19 @@ class MachineDrawer(Drawer):
             draws.hints = NO_HINTS
             steps.append(hint)
             return hint.value
-        hints = draws.hints = iter(hint.parts) if hint else NO_HINTS
+        hints = iter(hint.parts) if hint else NO_HINTS
+        draws.hints = hints  # the hints that the arguments leave are for the rule's own draws
         start = len(draws.tape)
         arguments = {}
         is_ready = True
         parts: list[Node] = []
         draws.fuel = draws.style.fuel
         for name, drawer in self._arguments[index]:
-            value = arguments[name] = drawer.draw(draws, next(hints, None), parts)
+            value = drawer.draw(draws, next(hints, None), parts)
+            arguments[name] = value
             # Hypothesis copies an empty list, which it takes for a list of references.
-            is_ready = is_ready and parts[-1].code is not None and type(value) is not list
+            if parts[-1].code is None or type(value) is list:
+                is_ready = False
         if is_ready:
             steps.append(Node(self._step, index, parts, bytes(draws.tape[start:]), arguments))
             return arguments
@@ -192,11 +202,13 @@ def _hints(
         while not draws.scripted(bool):
             yield None
         return
-    hints: Sequence[Node | None] = [None] * min(most, 1 + draws.count(most * draws.growth / 2))
-    draws.growth = min(draws.growth, 2.0)
-    # Each doubling of the cost gets about the same effort.
+    length = min(most, 1 + draws.count(most * draws.growth / 2))
+    hints: Sequence[Node | None] = planned.parts if planned else [None] * length
+    draws.growth = min(draws.growth, 2.0)  # many steps with long arguments would multiply
+    # The chance of a budget above x falls as 1/x, so each doubling of the cost gets about the same
+    # effort.
     budget = costs.spent() + costs.TYPICAL * (1 / (1 - draws.random()) - 1)
-    for hint in planned.parts if planned else hints:
+    for hint in hints:
         if len(steps) >= most or len(draws.tape) > machines.MAX_BYTES or costs.spent() > budget:
             break
         yield hint

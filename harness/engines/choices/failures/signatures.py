@@ -1,7 +1,11 @@
 """Distinguishes the causes of a failure by the jumps that passing test cases take least.
 
 The *signature* of an example consists of the unusual jumps that it needs. A failing test case that
-lacks the signature of every known example has another cause.
+lacks the signature of every known example has another cause. A jump is not needed if a variant of
+the example, with another value for one of its simplest choices, fails without it.
+
+Signatures depend on the sample of passing test cases, so they are no part of a crash ID.
+Violations, hangs, process crashes and built-in targets are not traced.
 """
 
 from __future__ import annotations

@@ -29,5 +29,9 @@ def recorded(
         recorder.watch(state)
         execute()
     log = case_log.read(folder, choices)
-    meaning = log.report.meaning if log else None
-    return meaning if meaning and meaning.steps else None
+    if not log:
+        return None
+    meaning = log.report.meaning
+    if not meaning or not meaning.steps:
+        return None
+    return meaning

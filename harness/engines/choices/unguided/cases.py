@@ -78,7 +78,11 @@ class Database(ExampleDatabase):
 
 
 class Seeded(NamedTuple):
-    """A test case as its position in a round, which is known before the test case runs."""
+    """A test case as its position in a round, which is known before the test case runs.
+
+    One that kills its process is stored like this. A change to the code can change what the seed
+    generates, so only a test case with stored values can show a fix.
+    """
 
     seed: int
     max_examples: int

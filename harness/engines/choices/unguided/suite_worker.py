@@ -155,7 +155,9 @@ class SuiteWorker:
                 self._run_slice(chosen, after.name if after else None)
             self._sort(item.data for item in self._shelf.portion())
             last = chosen
-            chosen = self._next(None) if after is None or after.over else after
+            chosen = after
+            if chosen is None or chosen.over:
+                chosen = self._next(None)
         ended = self._suite.close()
         if last is not None:
             self._keep(last, ended)
