@@ -130,7 +130,7 @@ TARGET = Target(
         ),
         "roundtrip": Fuzz(
             check="fuzzfarm.targets.resp.checks.roundtrip:check",
-            summary="encoded frames are parsed back unchanged",
+            summary="generated frames are parsed back with their data and structure",
             grammar=GRAMMAR,
             subjects=(*PARSERS, CODE),
             max_size_bytes=MAX_SIZE_BYTES,

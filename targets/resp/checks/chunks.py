@@ -79,7 +79,9 @@ def _require_same(
         actual=actual,
     )
     is_valid = all(map(validity.is_valid, validity.frames_for(subject, data)))
-    raise (rules.VALUES if is_valid and kind == _PROPER else rules.MALFORMED).broken(violation)
+    if is_valid and kind == _PROPER:
+        raise rules.VALUES.broken(violation)
+    raise rules.MALFORMED.broken(violation)
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:

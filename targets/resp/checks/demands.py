@@ -109,8 +109,10 @@ def _demand_for(message: Message, features: Features, style: Style) -> FrameDema
     if message.is_unclear or any(map(is_odd_push, nodes)):
         return FrameDemand(Demand.NOTHING, message)
     if excess := _excess(nodes, features):
-        demand = Demand.NOT_RETURN if excess is rules.MAX_DEPTH else Demand.REJECT
-        return FrameDemand(demand, message, excess, f"a frame beyond {excess.name}")
+        description = f"a frame beyond {excess.name}"
+        if excess is rules.MAX_DEPTH:
+            return FrameDemand(Demand.NOT_RETURN, message, excess, description)
+        return FrameDemand(Demand.REJECT, message, excess, description)
     is_optional = not all(_is_modest(node, features, style) for node in nodes)
     has_error = any(node.form in ERRORS for node in nodes)
     if not message.is_complete:
@@ -119,8 +121,11 @@ def _demand_for(message: Message, features: Features, style: Style) -> FrameDema
         return FrameDemand(demand, message, rules.WAITS, "a part of a frame")
     if style.hides_null and _looks_like_nothing(nodes[0]):
         return FrameDemand(Demand.NOTHING, message)
-    demand = Demand.RETURN_OR_RAISE if has_error else Demand.RETURN
-    return FrameDemand(Demand.RETURN_OR_REJECT if is_optional else demand, message)
+    if is_optional:
+        return FrameDemand(Demand.RETURN_OR_REJECT, message)
+    if has_error:
+        return FrameDemand(Demand.RETURN_OR_RAISE, message)
+    return FrameDemand(Demand.RETURN, message)
 
 
 def flaw_as_command(message: Message) -> Flaw | None:
@@ -131,8 +136,10 @@ def flaw_as_command(message: Message) -> Flaw | None:
     if message.data.startswith((b"*0\r\n", b"*-1\r\n")):
         return Flaw.EMPTY_COMMAND
     for node in arguments:
+        if node.form == "$-1":
+            return Flaw.NULL_ARGUMENT
         if node.form not in ("$", NEGATIVE):
-            return Flaw.NULL_ARGUMENT if node.form == "$-1" else Flaw.TYPED_ARGUMENT
+            return Flaw.TYPED_ARGUMENT
     return None
 
 
@@ -148,6 +155,7 @@ def _demand_for_flaw(message: Message, features: Features, style: Style) -> Fram
         return None
     if flaw is Flaw.UNKNOWN_TYPE:
         may_be_inline = INLINE in style.forms and not last.depth
+        # `resp3` leaves pushes and attributes open, so the parser may know them.
         if may_be_inline or (last.form in ">|" and features.resp3):
             return FrameDemand(Demand.NOTHING, message)
     description = _described(flaw, last)
@@ -187,6 +195,7 @@ def _described(flaw: Flaw, last: Node) -> str:
 
 
 def _looks_like_nothing(node: Node) -> bool:
+    """Return whether a frame's value is None or False, which may also stand for no frame."""
     while node.form == "|":
         node = node.children[-1]
     return node.form in NULLS or (node.form, node.data) == ("#", b"f")

@@ -89,21 +89,23 @@ def _compare(
         theirs = baseline.read((data,))
     except Exception:  # a crash of the baseline is found when it is fuzzed as the subject
         return
-    odd = next((at for at in range(count) if _has_negative_length(units[at])), None)
-    if odd is None or baseline.limits is None:
+    negative_at = next((at for at in range(count) if _has_negative_length(units[at])), None)
+    if negative_at is None or baseline.limits is None:
         _require_equal(data, (ours, theirs), units[:count], subject, baseline)
         return
     # Only the reference owes a null for such a length. Another parser may as well reject it.
-    if odd:
-        _compare(data[: units[odd].start], units[:odd], subject, baseline)
+    if negative_at:
+        _compare(data[: units[negative_at].start], units[:negative_at], subject, baseline)
         attempts.record(Sent(subject, (data,)))
-    if ours.error is not None and len(ours.frames) <= odd:
+    if ours.error is not None and len(ours.frames) <= negative_at:
         return
     try:
         _require_equal(data, (ours, theirs), units[:count], subject, baseline)
     except Violation as violation:
         merges = subject.merges | baseline.merges
-        read, null = (view(each.frames[odd : odd + 1], merges) for each in (ours, theirs))
+        read, null = (
+            view(each.frames[negative_at : negative_at + 1], merges) for each in (ours, theirs)
+        )
         if read == null:
             raise
         misreading = Violation(
@@ -117,10 +119,11 @@ def _compare(
 
 def _has_negative_length(unit: Unit) -> bool:
     """Return whether a frame has a length or a count that is negative, and no null."""
-    return any(
-        is_negative(token) and (parsed(token.line or b"") or 0) < -(token.kind in b"$*")
-        for token in unit.tokens
-    )
+    for token in unit.tokens:
+        least = -1 if token.kind in b"$*" else 0  # only `$-1` and `*-1` are nulls
+        if is_negative(token) and (parsed(token.line or b"") or 0) < least:
+            return True
+    return False
 
 
 def _require_equal(
@@ -142,14 +145,16 @@ def _require_equal(
         if at is None:
             continue
         repeated = number < len(units) and repeated_keys(units[number])
-        kinds = "in a map of equal keys" if repeated else f"{seen[at][0]} for {expected[at][0]}"
+        summary = f"differential: {subject.name} returns a different value than {baseline.name}"
+        kinds = f"{seen[at][0]} for {expected[at][0]}"
+        if repeated:
+            summary += " for a map with duplicate keys"
+            kinds = "in a map of equal keys"
         frame = _frame_of(data, unit)
-        is_silent = len(ours.frames) == len(theirs.frames) and not validity.may_reject(
-            subject, frame
-        )
+        has_all_frames = len(ours.frames) == len(theirs.frames)
+        is_silent = has_all_frames and not validity.may_reject(subject, frame)
         violation = Violation(
-            f"differential: {subject.name} returns a different value than {baseline.name}"
-            + (" for a map with duplicate keys" if repeated else ""),
+            summary,
             f"item {at} of frame {number}",
             key=f"{pair}: another value: {kinds}",
             expected=expected[at],

@@ -30,6 +30,7 @@ def require_frames(
         _require_frames(expected, outcome, features, style)
     except Violation as violation:
         forms = {node.form for frame in expected for node in frame.message.nodes}
+        # One wrong null has many symptoms, which must all get the same crash ID.
         if style.misreads_null and not forms.isdisjoint(("$-1", "*-1")):
             violation.oracle = values.NULL
             violation.__notes__ = [f"{KEY_NOTE}{values.NULL}"]
@@ -91,6 +92,7 @@ def _joined(frames: list[FrameDemand]) -> bytes:
 
 
 def _is_returned_rejection(frame: FrameDemand, value: object, style: Style) -> bool:
+    """Return whether the parser rejects a frame by returning an error instead of raising it."""
     if frame.demand is Demand.RETURN or (frame.demand in VALID and frame.message.data[0] in b"-!"):
         return False
     return isinstance(value, Exception) or type(value) is style.error_class
@@ -107,9 +109,11 @@ def _require_reason(rest: list[FrameDemand], error: str | None) -> None:
     if error is not None and Demand.RETURN_OR_RAISE not in owed:
         depends_on(*(need for frame in rest for need in frame.needs))
         is_incomplete = owed[:1] == [Demand.WAIT]
+        rejected = "an incomplete frame" if is_incomplete else "valid input"
+        place = f"for {shown(_joined(rest))}" if rest else "after the last frame"
         raise Violation(
-            f"the parser rejects {'an incomplete frame' if is_incomplete else 'valid input'}",
-            f"{error}, for {shown(_joined(rest))}" if rest else f"{error}, after the last frame",
+            f"the parser rejects {rejected}",
+            f"{error}, {place}",
             key=f"the parser rejects valid input: {cause_in(error)}",
         )
     if error is None and owed and owed[0] in VALID:

@@ -65,7 +65,9 @@ def elements(node: Node, value: object, style: Style) -> list[object] | None:
         return parts(value)
     if has_pairs is None:  # a parser may fall back on any container for keys that it cannot hash
         return None
-    return [part for pair in value for part in parts(pair)] if has_pairs else list(value)
+    if has_pairs:
+        return [part for pair in value for part in parts(pair)]
+    return list(value)
 
 
 def is_text(data: bytes) -> bool:
@@ -81,20 +83,23 @@ def lossless_forms(data: bytes) -> tuple[object, ...]:
 def body_of(node: Node) -> bytes:
     """Return the data of a node without an error's code or a verbatim string's format."""
     if node.form in ERRORS:
-        return node.data.strip().partition(b" ")[2].strip()
+        _code, _, text = node.data.strip().partition(b" ")
+        return text.strip()
     return node.data[FORMAT_BYTES:] if node.form == "=" else node.data
 
 
 def holds(leaf: object, node: Node, style: Style) -> bool:
     """Return whether a leaf is one of the usual representations of a node's data."""
     if node.form == "#":
-        text = b"%d" % leaf if isinstance(leaf, int) and leaf in (0, 1) else as_bytes(leaf)
-        return text.lower() in _BOOLEANS[node.data]
+        if isinstance(leaf, int) and leaf in (0, 1):
+            return b"%d" % leaf in _BOOLEANS[node.data]
+        return as_bytes(leaf).lower() in _BOOLEANS[node.data]
     if node.form in ERRORS:  # a client may add words of its own
         body = body_of(node)
         return body in as_bytes(leaf) or (isinstance(leaf, str) and not body.isascii())
     if node.form in ":(," or not isinstance(leaf, bytes | str):
-        return as_bytes(leaf) == node.data != b"" or _is_same_number(leaf, node)
+        is_verbatim = bool(node.data) and as_bytes(leaf) == node.data
+        return is_verbatim or _is_same_number(leaf, node)
     forms = (node.data, node.data.strip() if node.form == "+" else body_of(node))
     if isinstance(leaf, bytes):
         return leaf in forms
@@ -113,9 +118,12 @@ def _is_same_number(leaf: Any, node: Node) -> bool:
             return not digits or text.startswith(b"-") == node.data.startswith(b"-")
     with contextlib.suppress(ValueError, TypeError, ArithmeticError):
         if node.form in ":(" or (isinstance(leaf, int) and node.data.lstrip(b"+-").isdigit()):
-            return bool(int(node.data) == (int(leaf) if isinstance(leaf, bytes | str) else leaf))
+            number = int(leaf) if isinstance(leaf, bytes | str) else leaf
+            return bool(int(node.data) == number)
         written = float(body_of(node))
-        return math.isnan(float(leaf)) if math.isnan(written) else float(leaf) == written
+        if math.isnan(written):
+            return math.isnan(float(leaf))
+        return float(leaf) == written
     return False
 
 
@@ -139,5 +147,5 @@ def _as_key(node: Node) -> object:
     if not words:
         return None
     with contextlib.suppress(ValueError):
-        return repr(float(words[-1]) + 0.0)
+        return repr(float(words[-1]) + 0.0)  # the sum turns -0.0 into 0.0, which is the same key
     return words[-1]

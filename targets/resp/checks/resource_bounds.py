@@ -2,6 +2,9 @@
 
 Small inputs do not reveal quadratic costs. So the input's frames are also repeated to make a larger
 stream, which is fed both in one piece and in many chunks.
+
+Costs are counted, not timed. A search that restarts inside C code, such as `bytes.find` from offset
+0, therefore goes unnoticed: it neither allocates nor executes lines.
 """
 
 from __future__ import annotations
@@ -95,8 +98,7 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
 
 
 def _goes_on(_chunk: bytes) -> bool:
-    """Return whether the measurement needs more chunks, which ends once the work bound is
-    passed."""
+    """Return whether the work is still within its bound, so that more chunks are needed."""
     return not resource.exhausted()
 
 

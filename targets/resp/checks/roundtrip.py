@@ -48,12 +48,18 @@ def check(data: bytes, subject: Implementation) -> None:
         if data.decode("latin-1") in SIZED:
             _require_limit(data.decode(), variant)
             continue
-        frames = _commands(data) if variant.commands else generate(data, resp3=variant.resp3)
+        frames = _frames_for(data, variant)
         if variant.is_exact:
             with rules.VALUES:
                 _require_equal_frames(data, frames, variant)
         else:
             _require_same_data(data, frames, variant)
+
+
+def _frames_for(data: bytes, subject: Implementation) -> list[Frame]:
+    if subject.commands:
+        return _commands(data)
+    return generate(data, resp3=subject.resp3)
 
 
 def _require_limit(name: str, subject: Implementation) -> None:

@@ -49,7 +49,9 @@ def _class_of(value: object) -> str:
         return "None"
     if isinstance(value, BaseException):
         return "exception"
-    return type(value).__name__ if type(value).__module__ == "builtins" else "object"
+    if type(value).__module__ != "builtins":
+        return "object"
+    return type(value).__name__
 
 
 def require_declared(message: Message, value: object, words: tuple[str, ...], style: Style) -> None:

@@ -186,10 +186,13 @@ class _Reader:
         if size is None:
             raise _Unclear(_flaw_of_line(":", line))
         if line.startswith(b"-") and line != b"-1":
-            flaw = Flaw.NEGATIVE_LENGTH if node.form in PAYLOADS else Flaw.NEGATIVE_COUNT
-            self.message.flaw = self.message.flaw or flaw
+            if node.form in PAYLOADS:
+                self.message.flaw = self.message.flaw or Flaw.NEGATIVE_LENGTH
+            else:
+                self.message.flaw = self.message.flaw or Flaw.NEGATIVE_COUNT
             node.form = NEGATIVE
         node.size = size
+        # Correct parsers differ on `+1`, on `01`, and on -1 for a type that has no null.
         if size == -1 or line != b"%d" % size:
             raise _Unclear
 
@@ -227,7 +230,9 @@ def _flaw_of_line(form: str, line: bytes) -> Flaw | None:
         return None
     pattern, convert = (_DOUBLE, float) if form == "," else (_INTEGER, int)
     if pattern.fullmatch(line):
-        return Flaw.OVERFLOW if form == ":" and number(line) is None else None
+        if form == ":" and number(line) is None:
+            return Flaw.OVERFLOW
+        return None
     try:
         convert(line.decode())
     except ValueError:

@@ -58,8 +58,9 @@ def may_reject(subject: Implementation, frame: Message) -> bool:
     """Return whether the specification lets a parser reject a frame that the reference reads."""
     if not is_valid(frame):
         return True
-    # RESP3 has a null of its own.
-    unknown = OLD_NULLS - subject.style.forms if subject.resp3 else frozenset()
+    if not subject.resp3:
+        return False
+    unknown = OLD_NULLS - subject.style.forms  # RESP3 has a null of its own
     return any(node.form in unknown for node in frame.nodes)
 
 

@@ -163,7 +163,7 @@ def require_no_data(message: Message, stream: bytes, value: object, style: Style
     is_longer = inside is not None and len(inside) > len(root.children)
     header = next(node.data for node in message.nodes if node.form == NEGATIVE) + b"\r\n"
     own = message.data.lower()
-    after = stream.partition(header)[2]
+    _, _, after = stream.partition(header)
     texts = {as_bytes(leaf) for leaf in found} - style.tags
     has_data = any(text.lower() not in own and text in after for text in texts)
     if is_longer or has_data or (style.is_plain and len(found) > len(message.data)):

@@ -15,6 +15,7 @@ MOST_DEPTH: Final = 16
 MOST_ELEMENTS: Final = 1024
 MOST_PAYLOAD_BYTES: Final = 64 * 1024
 MOST_LINE_BYTES: Final = 1024
+"""The sizes of ordinary traffic. A stream beyond any of them ranks as extreme."""
 _NUMBER: Final = "a malformed number"
 _NO_COMMAND: Final = "a frame that is no command"
 _FLAWS: Final = {

@@ -73,7 +73,7 @@ def explain_subscriber(failed: FailedCase) -> Explanation:
         return Explanation(function=function, expected=f"the data {literal(data)}", script=script)
     lines = (line + b"\r\n" for line in data.split(b"\r\n")[:MOST_LINES])
     data = next((line for line in lines if _is_stuck(line, failed.violation)), data)
-    calls = data.count(b"\n") + 1
+    calls = data.count(b"\n") + 1  # each call must consume at least one line
     test = [f"for _ in range({calls}):", "    with contextlib.suppress(Exception):"]
     test += ["        subscriber.get_message()", "assert subscriber.get_message() is None"]
     return Explanation(
@@ -137,8 +137,6 @@ def explain_cancelling(failed: FailedCase) -> Explanation | None:
 def _request(text: str, pipelined: int) -> str:
     """Return one ECHO command, or a pipeline of this many."""
     echo = f'.echo("{text}")'
-    return (
-        f"client.pipeline(transaction=False){echo * pipelined}.execute()"
-        if pipelined
-        else f"client{echo}"
-    )
+    if pipelined:
+        return f"client.pipeline(transaction=False){echo * pipelined}.execute()"
+    return f"client{echo}"

@@ -56,22 +56,21 @@ def explain(
         return found
     is_split = is_split and not (pattern.example and _exceeds(sent.subject, (pattern.example,)))
     small, large = _SIZES_FOR_WORK if is_work else _SIZES_FOR_COPIES
+    # The script sends each chunk before it reads, so a chunk must fit into the socket's buffer.
     if isinstance(writer, LibraryScripts) and writer.uses_socket and not is_split:
         small = min(small, MOST_BYTES // 32)
         large = min(large, MOST_BYTES)
     steps = max(1, small // pattern.unit_bytes)
-    chunks = (
-        f'*re.findall(b"(?s).{{1,{CHUNK_BYTES}}}", {pattern.source})'
-        if is_split
-        else pattern.source
-    )
+    chunks = pattern.source
+    stream_needs = [pattern.need]
+    if is_split:
+        chunks = f'*re.findall(b"(?s).{{1,{CHUNK_BYTES}}}", {pattern.source})'
+        stream_needs.append("many chunks")
     setting = writer.setting()
     setting = dataclasses.replace(setting, imports=[*setting.imports, "import re"])
     call = writer.reading(chunks, pattern.frames)
     script = scripts.linear(setting, call, steps, steps * (large // small))
-    return dataclasses.replace(
-        found, needs=(pattern.need, *(["many chunks"] if is_split else [])), script=script
-    )
+    return dataclasses.replace(found, needs=tuple(stream_needs), script=script)
 
 
 def _for_peak(
@@ -83,13 +82,14 @@ def _for_peak(
     largest = max(sized, key=lambda node: node.size, default=None)
     need: tuple[str, ...] = ()
     if largest is not None:
-        is_count = largest.form in AGGREGATES
-        header = b"*%d\r\n" % (1 << 20) if is_count else b"*1\r\n$%d\r\n" % (1 << 24)
+        if largest.form in AGGREGATES:
+            header = b"*%d\r\n" % (1 << 20)
+            need = (f"a header that announces {needs.MANY_ELEMENTS}",)
+        else:
+            header = b"*1\r\n$%d\r\n" % (1 << 24)
+            need = (f"a header that announces {needs.LONG_STRING}",)
         own = b"%b%d\r\n" % (largest.form[0].encode(), largest.size)
-        stream = next((one for one in (header, own) if _reserves(subject, one)), stream)
-        need = (
-            f"a header that announces {needs.MANY_ELEMENTS if is_count else needs.LONG_STRING}",
-        )
+        stream = next((short for short in (header, own) if _reserves(subject, short)), stream)
     call = writer.reading(literal(stream), 1)
     return Explanation(
         function=writer.function,

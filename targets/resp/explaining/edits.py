@@ -37,6 +37,13 @@ def scalar(form: str, data: bytes) -> bytes:
     return form.encode() + header + data + _CRLF
 
 
+def _plain_element(number: int, *, commands: bool) -> bytes:
+    """Return the simplest element that a parser reads. A command has only bulk strings."""
+    if commands:
+        return scalar("$", b"a")
+    return scalar(":", b"%d" % (number % 10))
+
+
 def is_plain(node: Node) -> bool:
     """Return whether the data of a scalar is as simple as a reader of the example would wish."""
     return node.data == PLAIN[node.form] or (len(node.data) == 1 and node.data.isalnum())
@@ -94,7 +101,7 @@ class Stream:
         for node in self.nodes:
             yield from (self.replacing(node, other) for other in self._smaller(node))
         for number, node in enumerate(self.nodes):
-            plain = scalar("$", b"a") if commands else scalar(":", b"%d" % (number % 10))
+            plain = _plain_element(number, commands=commands)
             if len(plain) < self.end_of(node) - node.start:
                 yield self.replacing(node, plain)
         last = self.frames[-1]
@@ -109,7 +116,9 @@ class Stream:
             children = [*map(self.bytes_of, node.children)]
             yield from children
             step = 2 if node.form[0] in "%|" else 1
-            count = len(children) if node.form != "|" else min(len(children), 2 * node.size)
+            count = len(children)
+            if node.form == "|":  # the annotated frame follows the pairs, and must stay
+                count = min(count, 2 * node.size)
             for start, end in without_parts(count, step):
                 size = (count - (end - start) + step - 1) // step
                 header = b"%b%d\r\n" % (node.form[0].encode(), size)

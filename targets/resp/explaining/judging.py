@@ -62,9 +62,10 @@ class Failure:
         """Return the failure that an error shows."""
         if isinstance(error, Violation):
             return cls(family(error, subject), error.summary, error)
+        if isinstance(error, RecursionError):  # the stack may run out at any line
+            return cls((type(error), None), "", error)
         frame, line = [*traceback.walk_tb(error.__traceback__)][-1]
-        place = None if isinstance(error, RecursionError) else (frame.f_code, line)
-        return cls((type(error), place), "", error)
+        return cls((type(error), (frame.f_code, line)), "", error)
 
 
 def failure_of(subject: Implementation, chunks: Sequence[bytes]) -> Failure | None:
@@ -103,7 +104,9 @@ def _require_specified(subject: Implementation, stream: bytes, outcome: ParseOut
             if not _is_same(subject, frame, outcome.frames[index]):
                 is_silent = len(outcome.frames) == len(frames) and frames[-1].is_complete
                 is_silent &= not validity.may_reject(subject, frame)
-                raise Violation(CHANGES_DATA if is_silent else "the parser misreads a valid frame")
+                if is_silent:
+                    raise Violation(CHANGES_DATA)
+                raise Violation("the parser misreads a valid frame")
     with rules.VALUES:
         if len(outcome.frames) > len(frames) or outcome.error is not None:
             raise Violation("the parser finds the wrong end of a frame")

@@ -97,7 +97,15 @@ def library_of(subject: Implementation, *, has_push: bool = False) -> Library | 
     name = _PARSERS[subject.name]
     parser = parser_class(name)
     is_async = name.startswith("_Async")
-    options = "push_request=True" if has_push and subject.resp3 else ""
+    options = ""
+    if has_push and subject.resp3:
+        options = "push_request=True"
+    if is_async:
+        definition = _ASYNC.format(parser=parser.__name__, options=options)
+        call = "asyncio.run(read_replies({}))"
+    else:
+        definition = _BLOCKING.format(parser=parser.__name__, options=options)
+        call = "read_replies({})"
     imports = (
         *_STANDARD,
         "import redis",
@@ -106,8 +114,8 @@ def library_of(subject: Implementation, *, has_push: bool = False) -> Library | 
     return Library(
         f"{parser.__module__}.{parser.__name__}.read_response",
         imports,
-        (_ASYNC if is_async else _BLOCKING).format(parser=parser.__name__, options=options),
-        "asyncio.run(read_replies({}))" if is_async else "read_replies({})",
+        definition,
+        call,
         "redis.RedisError",
         {**USUAL, "(": bytes} if "Hiredis" in name else USUAL,
         uses_socket=not is_async,
@@ -119,7 +127,8 @@ def parser_class(name: str) -> type:
     try:
         module = importlib.import_module("redis._parsers")
     except ModuleNotFoundError:
-        module = importlib.import_module(f"redis{'.asyncio' * ('Async' in name)}.connection")
+        package = "redis.asyncio" if "Async" in name else "redis"
+        module = importlib.import_module(f"{package}.connection")
         name = "HiredisParser" if "Hiredis" in name else "PythonParser"
     found: type = getattr(module, name)
     return found

@@ -43,7 +43,9 @@ class LibraryScripts:
 
     def reading(self, arguments: str, count: int | str) -> str:
         """Return an expression that reads chunks, which are given as source code."""
-        return self._library.call.format(arguments + ("" if count == 1 else f", count={count}"))
+        if count != 1:
+            arguments += f", count={count}"
+        return self._library.call.format(arguments)
 
     def buffers(self, _chunks: Sequence[bytes]) -> list[bytes]:
         """Return no buffers, because every library keeps a state."""
@@ -52,7 +54,9 @@ class LibraryScripts:
     def for_stream(self, chunks: Sequence[bytes], error: BaseException) -> Finding:
         """Return the finding for chunks that cause an error."""
         frames = validity.frames_for(self._subject, b"".join(chunks))
-        is_whole = [one.is_complete and classes.is_valid_for(self._subject, one) for one in frames]
+        is_whole = [
+            frame.is_complete and classes.is_valid_for(self._subject, frame) for frame in frames
+        ]
         count = is_whole.index(False) if False in is_whole else len(frames)
         pieces = (
             chunk[at : at + MOST_BYTES]
@@ -104,10 +108,10 @@ class LibraryScripts:
         """Return the finding for valid frames. One more value is requested, which must not come."""
         count = len(frames)
         given = self._count(chunks)
-        call = self.reading(arguments, count + (given > count))
+        call = self.reading(arguments, count + 1 if given > count else count)
         try:
             converters = self._library.converters
-            values = [value_sources.value_of(one.nodes[0], converters) for one in frames]
+            values = [value_sources.value_of(frame.nodes[0], converters) for frame in frames]
         except value_sources.NotPlainError:
             assertion = " and ".join([f"len(replies) == {count}", *_error_texts(frames)])
             script = scripts.asserting(self.setting(), {"replies": call}, assertion)
@@ -126,7 +130,9 @@ class LibraryScripts:
         if self._subject.name == "hiredis" and len(chunks) == count == given == 1 and not is_big:
             test = [*self._feeding(chunks[0]), f"assert reader.gets() == {sources[0]}"]
             script = dataclasses.replace(script, test=test)
-        expected = wording.values(sources) + (", or a protocol error" if may_reject else "")
+        expected = wording.values(sources)
+        if may_reject:
+            expected += ", or a protocol error"
         return Finding(expected, self._direct(script, chunks, min(max(count, given), count + 1)))
 
     def _count(self, chunks: Sequence[bytes]) -> int:

@@ -90,7 +90,7 @@ def _of_parts(reducer: Reducer, stream: Stream) -> Iterator[str]:
 def _of_node(reducer: Reducer, stream: Stream, node: Node) -> Iterator[str]:
     """Yield the need for a node, unless another one in its place fails as well."""
     if node.form == "*" and node.size:
-        if node.size > 9:
+        if node.size > 9:  # the count needs a second digit
             yield MANY_ELEMENTS
         return
     others = [other for other in _OTHERS if other[:1].decode() != node.form]
@@ -143,9 +143,10 @@ def _split(reducer: Reducer, stream: Stream) -> set[str]:
         return {"a split inside a line"}
     if cut == line_end + 1:
         return {"a split between CR and LF"}
-    payload_end = line_end + 2 + node.size
-    if node.form in PAYLOADS and cut < payload_end + 2:
-        return {
-            f"a split {'inside a string' if cut < payload_end else 'before the end of a string'}"
-        }
+    payload_end = line_end + len(b"\r\n") + node.size
+    if node.form in PAYLOADS:
+        if cut < payload_end:
+            return {"a split inside a string"}
+        if cut < payload_end + len(b"\r\n"):
+            return {"a split before the end of a string"}
     return {"a split between elements"}

@@ -73,7 +73,8 @@ class OwnScripts:
 
     def for_look_alikes(self, pair: LookAlikes) -> Finding:
         """Return the finding for two frames that give the same value."""
-        first, second = (self._writer.code.values([one], 1) for one in (pair.first, pair.second))
+        first = self._writer.code.values([pair.first], 1)
+        second = self._writer.code.values([pair.second], 1)
         assertion = "first != second"
         if not self._subject.style.is_plain:  # the classes may have no `__eq__`
             assertion = "pickle.dumps(first) != pickle.dumps(second)"
@@ -87,7 +88,7 @@ class OwnScripts:
         subject = self._subject
         writer = self._writer
         frames = demands.frames(b"".join(chunks), subject.features, subject.style)
-        count = next((at for at, one in enumerate(frames) if one.demand not in VALID), len(frames))
+        count = _count_of_valid(frames)
         rule = error.broken if isinstance(error, Violation) else None
         owed = {frame.demand for frame in frames}
         may_reject = not owed <= {Demand.RETURN, Demand.WAIT} and rule is not ACCEPTS_VALID_INPUT
@@ -126,8 +127,8 @@ class OwnScripts:
         messages = [frame.message for frame in frames]
         try:
             values = [
-                literal(value_sources.own_value(self._subject, one.nodes[0], one.nodes))
-                for one in messages
+                literal(value_sources.own_value(self._subject, message.nodes[0], message.nodes))
+                for message in messages
             ]
         except value_sources.NotPlainError:
             return self._for_data(chunks, messages, error, may_reject=may_reject)
@@ -144,14 +145,18 @@ class OwnScripts:
         may_reject: bool,
     ) -> Finding:
         """Return the finding for values in the parser's own classes, which have no literal."""
-        wrong = error.facts if isinstance(error, Violation) else None
-        nodes = [wrong] if isinstance(wrong, Node) else [n for one in messages for n in one.nodes]
+        wrong = None
+        if isinstance(error, Violation) and isinstance(error.facts, Node):
+            wrong = error.facts
+        nodes = [node for message in messages for node in message.nodes]
+        if wrong is not None:
+            nodes = [wrong]
         stream = Stream(messages)
         places = (self._is_in_place(stream, node) for node in nodes[:MOST_NODES])
         conditions = [*filter(None, places)][:MOST_CONDITIONS]
-        if isinstance(wrong, Node) and (order := self._is_in_order(stream, wrong)):
+        if wrong is not None and (order := self._is_in_order(stream, wrong)):
             conditions = [order]
-        elif not conditions and (isinstance(wrong, Node) or nodes[0].form in ERRORS):
+        elif not conditions and (wrong is not None or nodes[0].form in ERRORS):
             conditions = [*filter(None, map(self._has_data, nodes[:1]))]
         expected = wording.described(messages)
         if nodes[0].form in self._subject.style.raised and conditions and len(messages) == 1:
@@ -159,18 +164,18 @@ class OwnScripts:
             test = ["try:", f"    values = {call}", "except Exception as error:"]
             test += ["    values = [error]", f"assert {conditions[0]}"]
             return Finding(expected, self.setting().script(self._writer.session(chunks, 1), test))
-        if isinstance(wrong, Node) and not conditions:
+        if wrong is not None and not conditions:
             conditions = [*self._has_structure(messages, wrong)]
         most = most_scalars(stream.nodes, self._subject.style)
         has_surplus = most is not None and len(scalars(self._values([stream.data]))) > most
-        if has_surplus and not isinstance(wrong, Node):
+        if has_surplus and wrong is None:
             conditions = [f"len(data_in(values[:{len(messages)}])) <= {most}"]
         assertion = " and ".join([f"len(values) == {len(messages)}", *conditions])
-        is_first = isinstance(wrong, Node) and len(messages) == 1
+        is_first = wrong is not None and len(messages) == 1
         script = self._writer.asserting(
             chunks, assertion, len(messages), may_reject=may_reject, is_about_first=is_first
         )
-        if not isinstance(wrong, Node) and len(chunks) == 1:
+        if wrong is None and len(chunks) == 1:
             script = self._with_next_frame(script, chunks[0], len(messages), conditions, may_reject)
         return Finding(expected, script)
 
@@ -248,8 +253,8 @@ class OwnScripts:
 
     def _has_structure(self, messages: list[Message], wrong: Node) -> Iterator[str]:
         """Yield the conditions for a null or an aggregate that a parser has got wrong."""
-        index = next(at for at, one in enumerate(messages) if _is_among(wrong, one.nodes))
-        values = self._values([b"".join(one.data for one in messages)])
+        index = next(at for at, message in enumerate(messages) if _is_among(wrong, message.nodes))
+        values = self._values([b"".join(message.data for message in messages)])
         if index >= len(values):
             return
         node = messages[index].nodes[0]
@@ -261,16 +266,18 @@ class OwnScripts:
                 if step >= len(parts(value)):
                     yield f"type({source}).__name__ != {literal(type(value).__name__)}"
                     return
-                value, source = parts(value)[step], part_sources(value, source)[step]
+                value, source = _part(value, source, step)
             if _is_among(wrong, [node]):
-                pairs = has_pairs is not False
-                yield f"len({source}) == {len(node.children) // (2 if pairs else 1)}"
+                count = len(node.children)
+                if has_pairs is not False:  # a list of pairs, or a mapping
+                    count //= 2
+                yield f"len({source}) == {count}"
                 return
             step = next(at for at, child in enumerate(node.children) if _contains(child, wrong))
             if has_pairs or step >= len(parts(value)):
                 return
             node = node.children[step]
-            value, source = parts(value)[step], part_sources(value, source)[step]
+            value, source = _part(value, source, step)
         if _is_among(wrong, [node]) and (usual := self._subject.style.null_classes.get(node.form)):
             yield f"type({source}).__name__ == {literal(usual.__name__)}"
 
@@ -279,15 +286,13 @@ class OwnScripts:
         own = {*self._subject.style.tags, b"", *(node.data for node in frame.nodes)}
         surplus = [leaf for leaf in found if as_bytes(leaf) not in own]
         value = f"data_in(values[{count}:{count + 1}])"
-        assertion = (
-            f"{literal(surplus[0])} not in {value}" if surplus else f"len({value}) < {len(found)}"
-        )
-        if (
-            surplus
-            and self._subject.style.is_plain
-            and len(frame.nodes) == frame.nodes[-1].depth + 1
-        ):
+        is_alone = len(frame.nodes) == frame.nodes[-1].depth + 1
+        if not surplus:
+            assertion = f"len({value}) < {len(found)}"
+        elif self._subject.style.is_plain and is_alone:
             assertion = f"not any({value})"
+        else:
+            assertion = f"{literal(surplus[0])} not in {value}"
         script = self._writer.asserting(
             chunks, assertion, count + 1, may_reject=True, is_about_first=not count
         )
@@ -305,8 +310,9 @@ class OwnScripts:
         layout = self._subject.style.layouts.get(("*", False))
         if frame.data.startswith(ONE_ELEMENT) and layout:
             node = node.children[0]
-            for step in (*layout[0], 0):
-                value, source = parts(value)[step], part_sources(value, source)[step]
+            path, _ = layout
+            for step in (*path, 0):
+                value, source = _part(value, source, step)
         conditions = {
             "None": f"{source} is None",
             "exception": f"isinstance({source}, BaseException)",
@@ -315,9 +321,10 @@ class OwnScripts:
         owed = [conditions.get(outer, f"type({source}) is {outer}")]
         if inner in ("bytes", "str", "int", "float", "bool"):
             owed.append(f"{inner} in map(type, data_in({source}))")
-        prefix = (
-            node.data.removesuffix(body_of(node))[:-1].decode() if node.form != "|" else "FIRST"
-        )
+        if node.form == "|":
+            prefix = "FIRST"  # the first key of the sample's attribute
+        else:
+            prefix = node.data.removesuffix(body_of(node))[:-1].decode()
         if prefix:
             word = "in" if " with " in declared else "not in"
             owed.append(f"{literal(prefix)} {word} str(data_in({source}))")
@@ -332,7 +339,21 @@ class OwnScripts:
             return ()
 
 
+def _count_of_valid(frames: Sequence[FrameDemand]) -> int:
+    """Return the number of valid frames with which a stream begins."""
+    for index, frame in enumerate(frames):
+        if frame.demand not in VALID:
+            return index
+    return len(frames)
+
+
+def _part(value: object, source: str, index: int) -> tuple[object, str]:
+    """Return a part of a value, and the expression that reads it."""
+    return parts(value)[index], part_sources(value, source)[index]
+
+
 def _is_among(node: Node, nodes: Sequence[Node]) -> bool:
+    """Return whether a node is among others, which may come from another reading of the stream."""
     return any(other.start == node.start and other.form == node.form for other in nodes)
 
 

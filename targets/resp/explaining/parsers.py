@@ -31,7 +31,9 @@ def assess(failed: FailedCase) -> Assessment:
     """Classify the frames up to the one that has failed."""
     subject = failed.subject
     facts = failed.facts
-    rule = judging.family(failed.violation, subject) if failed.violation else None
+    rule = None
+    if failed.violation:
+        rule = judging.family(failed.violation, subject)
     if rule is not None and rule.severity is Severity.RESOURCES:
         return Assessment(InputClass.EXTREME, rule)
     if judging.is_about_malformed_input(rule):
@@ -52,9 +54,9 @@ def _class_of_input(failed: FailedCase) -> InputClass:
     if failed.check == "roundtrip":  # the input only stands for valid frames
         is_sized = failed.data.decode("latin-1") in SIZED
         return InputClass.EXTREME if is_sized else InputClass.VALID
-    data = (
-        failed.data[failed.facts.place] if isinstance(failed.facts, Disagreement) else failed.data
-    )
+    data = failed.data
+    if isinstance(failed.facts, Disagreement):
+        data = data[failed.facts.place]
     found = []
     for mode in (subject, *subject.variants):
         frames = validity.frames_for(mode, data)
@@ -85,21 +87,27 @@ def explain(failed: FailedCase) -> Explanation | None:
         stream = Stream(validity.frames_for(sent.subject, b"".join(chunks)))
         found = needs.evident_needs(sent.subject, stream)
         if failed.violation and failed.violation.broken is rules.RETURNS:
-            found = (needs.type_name(stream.nodes[-1 if len(stream.nodes) == 2 else 0]),)
+            is_wrapped = len(stream.nodes) == 2  # some samples are the only element of an array
+            found = (needs.type_name(stream.nodes[-1 if is_wrapped else 0]),)
     else:
         reducer.reduce()
         found = needs.needs_of(reducer)
         # A function without a state has gone wrong in one call, and other parsers in one chunk.
         shorter = [[buffer] for buffer in writer.buffers(reducer.chunks)] or [reducer.chunks[:-1]]
         if len(reducer.chunks) > 1:
-            any(map(reducer.take, shorter))
+            for candidate in shorter:
+                if reducer.take(candidate):
+                    break
         chunks = reducer.chunks
         error = reducer.failure.error
         writer = _writer(Sent(sent.subject, chunks)) or writer
     expected, script = writer.for_stream(chunks, error)
+    summary = ""
+    if reducer and isinstance(error, Violation):  # reducing may have changed the symptom
+        summary = error.summary
     return Explanation(
         function=writer.function,
-        summary=error.summary if reducer and isinstance(error, Violation) else "",
+        summary=summary,
         expected=expected,
         needs=found,
         script=script,
@@ -110,8 +118,11 @@ def _writer(sent: Sent) -> OwnScripts | LibraryScripts | None:
     if sent.subject.reader is not None:
         return OwnScripts(sent.subject)
     frames = validity.frames_for(sent.subject, b"".join(sent.chunks))
-    library = library_of(sent.subject, has_push=any(one.data[:1] == b">" for one in frames))
-    return None if library is None else LibraryScripts(sent.subject, library)
+    has_push = any(frame.data.startswith(b">") for frame in frames)
+    library = library_of(sent.subject, has_push=has_push)
+    if library is None:
+        return None
+    return LibraryScripts(sent.subject, library)
 
 
 def _reducer(sent: Sent, error: BaseException) -> Reducer | None:

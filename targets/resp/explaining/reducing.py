@@ -16,9 +16,10 @@ from fuzzfarm.targets.resp.interface import Implementation
 from fuzzfarm.targets.toolkit.explanations import InputClass
 
 BUDGET: Final = 60_000
-"""The effort of one pass. An attempt costs `ATTEMPT`, and `LINE` for each line and chunk."""
-ATTEMPT: Final = 40
-LINE: Final = 8
+"""The effort of one pass. An attempt costs `ATTEMPT_COST`, and `LINE_COST` per line and chunk."""
+ATTEMPT_COST: Final = 40
+LINE_COST: Final = 8
+BYTES_PER_COST: Final = 64
 SHORT_BYTES: Final = 64
 """The size up to which a stream is also fed byte by byte."""
 DEEP: Final = ONE_ELEMENT * 5000 + b":1\r\n"
@@ -64,7 +65,8 @@ class Reducer:
     def take(self, chunks: Sequence[bytes], *, any_class: bool = False) -> bool:
         """Make other chunks the current ones if they fail alike, and return whether they do."""
         data = b"".join(chunks)
-        self._left -= ATTEMPT + LINE * (data.count(b"\n") + len(chunks)) + len(data) // 64
+        lines = data.count(b"\n") + len(chunks)
+        self._left -= ATTEMPT_COST + LINE_COST * lines + len(data) // BYTES_PER_COST
         if not data or (failure := self._failure_of(chunks)) is None:
             return False
         input_class = classes.class_of(self.subject, data)
@@ -93,7 +95,9 @@ class Reducer:
         failure = judging.failure_of(self.subject, chunks)
         if failure is None or failure.kind != self.failure.kind:
             return None
-        return None if self._keeps_symptom and failure.symptom != self.failure.symptom else failure
+        if self._keeps_symptom and failure.symptom != self.failure.symptom:
+            return None
+        return failure
 
     def _splittings(self, data: bytes) -> Iterator[list[bytes]]:
         """Yield the ways to send a stream that resemble the current chunks."""
@@ -133,7 +137,7 @@ class Reducer:
             return
         for _ in range(edits.MOST_PADDING):
             longer = (self.stream(data) for data in stream.completions())
-            found = next((one for one in longer if validity.is_valid(one.frames[-1])), None)
+            found = next((other for other in longer if validity.is_valid(other.frames[-1])), None)
             if found is None:
                 return
             stream = found

@@ -57,7 +57,9 @@ def explain(failed: FailedCase) -> Explanation | None:
         return None
     writer = _Writer(failed.subject, facts.case)
     exchange = facts.case.exchange
-    needs = ["an error reply" if facts.case.error else f"a reply to {facts.case.name}"]
+    needs = [f"a reply to {facts.case.name}"]
+    if facts.case.error:
+        needs = ["an error reply"]
     if isinstance(facts, Difference):
         expected, script = writer.for_difference(facts)
         if failed.violation is not None:
@@ -72,9 +74,12 @@ def explain(failed: FailedCase) -> Explanation | None:
     function = f"redis.Redis.{exchange.method}"
     if exchange.read is not None:
         function = f"redis._parsers.commands.CommandsParser.{exchange.read_as.split('.')[1]}"
+    summary = ""
+    if failed.violation:
+        _, _, summary = failed.violation.summary.rpartition(": ")  # `needs` has the command
     return Explanation(
         function=function.partition("(")[0],
-        summary=failed.violation.summary.rpartition(": ")[2] if failed.violation else "",
+        summary=summary,
         expected=expected,
         needs=tuple(needs),
         script=script if writer.is_faithful else None,
@@ -115,10 +120,19 @@ class _Writer:
     def _setting(self) -> Setting:
         return Setting(self._imports, (), (_BLOCKING, _ASYNC))
 
+    def _parser_class(self, way: Way) -> type:
+        if way.hiredis:
+            kind = "Hiredis"
+        elif self._clients.speaks_resp2(way):
+            kind = "RESP2"
+        else:
+            kind = "RESP3"
+        prefix = "_Async" if way.asynchronous else "_"
+        return parser_class(f"{prefix}{kind}Parser")
+
     def _call(self, asked: Asked) -> str:
         way = asked.way
-        kind = "Hiredis" if way.hiredis else "RESP2" if self._clients.speaks_resp2(way) else "RESP3"
-        parser = parser_class(f"_{'Async' * way.asynchronous}{kind}Parser")
+        parser = self._parser_class(way)
         self._imports.append(f"from {parser.__module__} import {parser.__name__}")
         if way.asynchronous:
             self._imports.append("import redis.asyncio")
@@ -179,10 +193,12 @@ class _Writer:
         if left.way.decode != right.way.decode or right.way.asynchronous:
             results = {"value": actual}
             other = literal(left.value)
+            expected = of_value(left.value)
         else:
             other = "expected"
             results = {other: self._call(Asked(self._case, left.way)), "value": actual}
-        is_only_type = left.value == right.value  # such as 1 and 1.0
-        assertion = f"repr(value) == repr({other})" if is_only_type else f"value == {other}"
-        expected = "the same value from both clients" if len(results) > 1 else of_value(left.value)
+            expected = "the same value from both clients"
+        assertion = f"value == {other}"
+        if left.value == right.value:  # only the types differ, as between 1 and 1.0
+            assertion = f"repr(value) == repr({other})"
         return expected, scripts.asserting(self._setting(), results, assertion)

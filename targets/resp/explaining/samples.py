@@ -28,7 +28,9 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
         return explanation
     # A wrong bound may show only if nothing follows the command.
     alone = reader_samples.call_of(broken.shape, spelling, dataclasses.replace(SAMPLE, second=b""))
-    return dataclasses.replace(explanation, alternative=alone and _of_call(spelling, alone))
+    if alone is None:
+        return explanation
+    return dataclasses.replace(explanation, alternative=_of_call(spelling, alone))
 
 
 def _of_call(spelling: Spelling, call: reader_samples.SampleCall) -> Explanation:

@@ -56,10 +56,13 @@ def explain(failed: FailedCase) -> Explanation | None:
             pattern = b"".join(_pattern(wanted) for _, wanted in request.commands)
         assertion = f"re.fullmatch({literal(pattern)}, replies)"
         script = scripts.asserting(setting, {"replies": call}, assertion)
+    needs: tuple[str, ...] = ()
+    if isinstance(failed.facts, Situation):
+        needs = _NEEDS.get(failed.facts, ())
     return Explanation(
         function=f"{module}.TCPFakeRequestHandler",
         expected=expected,
-        needs=_NEEDS.get(failed.facts, ()) if isinstance(failed.facts, Situation) else (),
+        needs=needs,
         script=script,
     )
 

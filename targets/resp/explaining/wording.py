@@ -37,12 +37,16 @@ def no_value(count: int, *, waits: bool, may_reject: bool) -> str:
     value = "no further value" if count else "no value"
     if not waits:
         return f"an error, and {value}"
-    return f"{value}{'' if may_reject else ' and no error'} until the frame is complete"
+    if not may_reject:
+        value += " and no error"
+    return f"{value} until the frame is complete"
 
 
 def no_accident(*, may_reject: bool) -> str:
     """Name the outcome for a stream that has caused an exception or a hang."""
-    return "a value, or a deliberate error" if may_reject else "the values of the complete frames"
+    if may_reject:
+        return "a value, or a deliberate error"
+    return "the values of the complete frames"
 
 
 def _node(node: Node) -> str:
@@ -52,12 +56,17 @@ def _node(node: Node) -> str:
     if node.form == "|":
         return f"{_node(node.children[-1])} with its attribute"
     if node.form not in AGGREGATES:
-        return f"the {name} {node.data.decode() if node.form in ':(,#' else literal(node.data)}"
+        if node.form in ":(,#":
+            return f"the {name} {node.data.decode()}"
+        return f"the {name} {literal(node.data)}"
     if not node.children:
         return f"an empty {name}"
-    inside = ", ".join(map(_node, node.children)) if node.depth < MOST_DEPTH else "…"
-    return f"the {name} of ({inside})"
+    if node.depth >= MOST_DEPTH:
+        return f"the {name} of (…)"
+    return f"the {name} of ({', '.join(map(_node, node.children))})"
 
 
 def _bounded(text: str) -> str:
-    return text if len(text) <= MOST_CHARACTERS else f"{text[:MOST_CHARACTERS]}…"
+    if len(text) <= MOST_CHARACTERS:
+        return text
+    return f"{text[:MOST_CHARACTERS]}…"

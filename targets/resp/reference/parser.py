@@ -3,6 +3,9 @@
 It keeps the state of incomplete frames between chunks, so it never restarts a frame. It drops
 consumed bytes in large steps, so it does not copy the buffer for each element. It searches each
 byte for a line end only once.
+
+It rejects the streamed forms of RESP3, such as `$?`, as invalid lengths. Redis sends none, and a
+value without a length cannot be rejected before its bytes have arrived.
 """
 
 from __future__ import annotations

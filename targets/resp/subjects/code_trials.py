@@ -84,7 +84,7 @@ def _rejections(subject: Implementation) -> Iterator[Trial]:
         # An input that crashes anyway would only leave its trial undecided.
         if frame.rule is not rules.REJECTS or (outcome := _outcome(subject, stream)) is None:
             continue
-        flaw = Flaw(frame.needs[0].partition(":")[2])
+        flaw = Flaw(frame.needs[0].removeprefix("rejects:"))
         inputs.setdefault(flaw, []).append(stream)
         if outcome.frames and flaw not in NO_COMMANDS:
             accepted.append(stream)

@@ -190,7 +190,8 @@ def _layout(value: object, path: tuple[int, ...]) -> Layout | None:
     if isinstance(value, CONTAINERS):
         counts = [len(_texts(part).intersection(WORDS)) for part in inside]
         if counts == [1] * len(WORDS):
-            return path, None if isinstance(value, Mapping) else False
+            has_pairs = None if isinstance(value, Mapping) else False
+            return path, has_pairs
         if counts == [2, 2] and all(len(parts(pair)) == 2 for pair in inside):
             return path, True
     if len(path) < MOST_WRAPPERS:

@@ -3,6 +3,10 @@
 The client's task is cancelled after the server has received the request, when none, part or all of
 the reply has been sent. The client may reconnect, drain the connection or raise an error, but the
 next command must not return the old reply.
+
+An input is a byte of connection options, and then two bytes for each step. The first selects
+whether the request is cancelled, and after how many reply bytes. The second selects the number of
+commands, and whether they are pipelined.
 """
 
 from __future__ import annotations

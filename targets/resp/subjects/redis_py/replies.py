@@ -192,29 +192,28 @@ def check(data: bytes, clients: Clients) -> None:
                 clients, case, Read(left, values[left]), Read(right, values[right]), what
             )
     if WAYS[base] in values:
-        _require_change(clients, case, (WAYS[base], values[WAYS[base]]), change)
+        _require_change(clients, case, Read(WAYS[base], values[WAYS[base]]), change)
 
 
-def _require_change(
-    clients: Clients, case: Case, seen: tuple[Way, Any], change: tuple[str, ...]
-) -> None:
+def _require_change(clients: Clients, case: Case, first: Read, change: tuple[str, ...]) -> None:
     """Raise Violation if the options in `change` or a preceding push change the returned value."""
-    way, value = before = seen
+    before = first
     for step in change:
-        other = dataclasses.replace(before[0], **{step: True})
+        other = dataclasses.replace(before.way, **{step: True})
         undecodable = step == "decode" and not case.text
         if not clients.can(other) or undecodable or (other.pipelined and case.exchange.read):
             break
-        changed = _value(clients, case, other)
-        expected = _decoded(before[1]) if step == "decode" else before[1]
-        what = f"it depends on {STEPS[step]}"
-        _require_equal(clients, case, Read(before[0], expected), Read(other, changed), what)
-        before = other, changed
+        changed = Read(other, _value(clients, case, other))
+        if step == "decode":
+            before = Read(before.way, _decoded(before.value))
+        _require_equal(clients, case, before, changed, f"it depends on {STEPS[step]}")
+        before = changed
+    way = first.way
     if case.pushes and way.protocol == 3:
-        behind = _value(clients, case, way, case.pushes)
+        after_push = _value(clients, case, way, case.pushes)
         clients.forget(way)
         what = "it depends on a push before it"
-        _require_equal(clients, case, Read(way, value), Read(way, behind, case.pushes), what)
+        _require_equal(clients, case, first, Read(way, after_push, case.pushes), what)
 
 
 def _value(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
