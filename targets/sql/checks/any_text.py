@@ -39,14 +39,14 @@ def require(data: bytes, normalize: Digest, features: Features) -> None:
     pieces = scan.scan(text)
     word = _absent(WORDS, text)
     number = _absent(NUMBERS, text)
-    other = _Other(word, number, FORMS[zlib.crc32(data) % len(FORMS)])
+    other = _Replacer(word, number, FORMS[zlib.crc32(data) % len(FORMS)])
     with rules.ANY_TEXT:
         _require_hidden(pieces, other, digest, normalize)
     if LIST_LENGTH in features.ignores:
         _require_folded(pieces, digest, normalize)
 
 
-def _require_hidden(pieces: list[Piece], other: _Other, digest: str, normalize: Digest) -> None:
+def _require_hidden(pieces: list[Piece], other: _Replacer, digest: str, normalize: Digest) -> None:
     changed = "".join(map(other, pieces))
     note("sent with other literals", changed)
     changed_digest = normalize(changed)
@@ -59,7 +59,7 @@ def _require_hidden(pieces: list[Piece], other: _Other, digest: str, normalize: 
                     facts=_compared(pieces, changed, digest, changed_digest),
                 )
     if changed_digest != digest:
-        kind = _guilty(pieces, other, digest, normalize)
+        kind = _kind_that_matters(pieces, other, digest, normalize)
         raise reworded(
             f"literals: another {kind} changes the digest",
             expected=digest,
@@ -73,7 +73,7 @@ def _compared(pieces: list[Piece], changed: str, digest: str, other: str | None)
     return Digests(Pair(text, changed, Claim.HIDDEN, "a literal"), digest, other)
 
 
-class _Other:
+class _Replacer:
     """Replaces a literal, comment or whitespace with another of the same kind."""
 
     def __init__(self, word: str, number: str, form: str) -> None:
@@ -91,7 +91,9 @@ class _Other:
             tag = text[: text.index("$", 1) + 1]
             return tag + self.word + ("" if piece.open else tag)
         if piece.kind == scan.NUMBER:
-            return f".{self.number}" if text[0] == "." else self._form.format(self.number)
+            if text.startswith("."):
+                return f".{self.number}"
+            return self._form.format(self.number)
         if piece.kind == scan.HEX:
             return text[:2] + self.number
         if piece.kind == scan.LINE_COMMENT:
@@ -111,7 +113,9 @@ def _absent(markers: Iterable[str], text: str) -> str:
     return last * (len(text) // len(last) + 1)
 
 
-def _guilty(pieces: list[Piece], other: _Other, digest: str, normalize: Digest) -> str:
+def _kind_that_matters(
+    pieces: list[Piece], other: _Replacer, digest: str, normalize: Digest
+) -> str:
     """Return the kind of token whose replacement alone changes the digest."""
     for kind in dict.fromkeys(piece.kind for piece in pieces):
         changed = (other(piece) if piece.kind == kind else piece.text for piece in pieces)
@@ -145,15 +149,20 @@ def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
         if found is None:
             continue
         first, last = found
-        end = last if word == "in" else last + 1
-        items = pieces[last - 1 : last] if word == "in" else pieces[first : last + 1]
-        if word == "in" and pieces[last - 1].kind in scan.IGNORED:
-            items = [Piece(scan.NUMBER, "1")]
-        added = "".join(piece.text for piece in items)
-        before = "".join(piece.text for piece in pieces[:end])
-        behind = "".join(piece.text for piece in pieces[end:])
-        yield ("constants" if word == "in" else "rows"), f"{before},{added}{behind}"
+        if word == "values":
+            yield "rows", _inserted(pieces, last + 1, pieces[first : last + 1])
+        elif pieces[last - 1].kind in scan.IGNORED:
+            yield "constants", _inserted(pieces, last, [Piece(scan.NUMBER, "1")])
+        else:
+            yield "constants", _inserted(pieces, last, [pieces[last - 1]])
         return
+
+
+def _inserted(pieces: list[Piece], index: int, item: list[Piece]) -> str:
+    """Return the text with a comma and another item before the token at `index`."""
+    before = "".join(piece.text for piece in pieces[:index])
+    after = "".join(piece.text for piece in (*item, *pieces[index:]))
+    return f"{before},{after}"
 
 
 def _list_of_constants(pieces: list[Piece], meaning: list[int]) -> tuple[int, int] | None:

@@ -88,9 +88,17 @@ def check(data: bytes, subject: Implementation) -> None:
             run(_encoded(text))
         else:
             # All lexer rules run in one function, so the stack cannot distinguish their bugs.
-            oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
+            oracle += _opened_by(grown.left)
             with timing(oracle, grown):
                 growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
+
+
+def _opened_by(repeated: bytes) -> str:
+    """Return the end of a crash key, which names the tokens that a repeated part opens."""
+    for opener, name in _OPENERS.items():
+        if opener in repeated:
+            return f" of {name}"
+    return ""
 
 
 def _run(subject: Implementation, name: str, options: bytes, data: bytes) -> object:
@@ -143,8 +151,7 @@ def _whole(text: str, _choices: Choices) -> Growth | None:
 
 
 def _explicit_range(text: str, choices: Choices) -> Growth | None:
-    """Return a pattern that repeats a range of characters, and optionally a later range as
-    often."""
+    """Return a pattern that repeats one range of characters, or two ranges equally often."""
     if not text:
         return None
     start = choices.integer(0, 255) % len(text)

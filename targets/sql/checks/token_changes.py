@@ -35,6 +35,8 @@ _LITERALS: Final = (TokenKind.STRING, TokenKind.NUMBER)
 _TABLES: Final = Pair(
     "SELECT a FROM t WHERE b = 1", "SELECT a FROM tx WHERE b = 1", Claim.DIFFERENT, TABLE
 )
+_FIRST_NUMBER: Final = 7316500
+"""The plain form of a number, to which its position is added so that each is unique."""
 _FEW_CHANGES: Final = 4
 """The number of names and operators up to which each is changed. Of more, only one is."""
 _NAME: Final = re.compile(r"[a-z][0-9]*")
@@ -62,7 +64,8 @@ class _Statement:
 
     def ignores(self, changes: Mapping[int, str]) -> bool:
         """Return whether the changes leave the digest as it is."""
-        return self.digest_with(changes)[1] == self.expected
+        _, digest = self.digest_with(changes)
+        return digest == self.expected
 
     def require_same(self, rule: Rule, what: str, changes: Mapping[int, str]) -> None:
         """Raise Violation if the changes give another digest. A parser may reject them."""
@@ -130,7 +133,7 @@ def _plain(token: Token, index: int) -> str:
         case TokenKind.STRING:
             return f"'{_marker(index)}'"
         case TokenKind.NUMBER:
-            return str(7316500 + index)
+            return str(_FIRST_NUMBER + index)
         case TokenKind.COMMENT:
             return f"/* {_marker(index)} */"
         case TokenKind.BLANK:
@@ -139,7 +142,8 @@ def _plain(token: Token, index: int) -> str:
 
 
 def _marker(index: int) -> str:
-    return f"zqv{chr(97 + index // 26)}{chr(97 + index % 26)}jx"
+    high, low = divmod(index, 26)
+    return f"zqv{chr(ord('a') + high)}{chr(ord('a') + low)}jx"
 
 
 def _values(tokens: list[Token]) -> Iterator[int]:
@@ -170,8 +174,16 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
         is_unique = statement.text.lower().count(value) == 1
         if is_unique and value in str(statement.expected).lower():
             # A clause that the normalizer skips reveals both kinds, and is one bug.
-            other = _plain(
-                Token(TokenKind.NUMBER if kind is TokenKind.STRING else TokenKind.STRING, ""), index
+            other_kind = TokenKind.NUMBER if kind is TokenKind.STRING else TokenKind.STRING
+            other = _plain(Token(other_kind, ""), index)
+            _, swapped = statement.digest_with({index: other})
+            reveals_both = other.strip("'") in str(swapped).lower()
+            facts = statement.compared(statement.text, None, Claim.HIDDEN, kind.value)
+            raise Violation(
+                f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
+                statement.plain[index],
+                actual=statement.expected,
+                facts=facts._replace(shown=statement.plain[index]),
             )
             reveals_both = other.strip("'") in str(statement.digest_with({index: other})[1]).lower()
             raise Violation(
@@ -212,12 +224,7 @@ def _require_layout(statement: _Statement, features: Features) -> None:
 def _require_folded(statement: _Statement, values: list[int]) -> None:
     """Raise Violation if one more value in a list after IN changes the digest."""
     shape = "".join(
-        "?"
-        if index in values
-        else token.text.lower()
-        if token.kind is TokenKind.SIGN
-        else _letter(token)
-        for index, token in enumerate(statement.tokens)
+        _symbol(token, is_value=index in values) for index, token in enumerate(statement.tokens)
     )
     if found := re.search(r"I *\( *\?(?: *, *\?)* *\)", shape):
         index = values[shape[: found.end()].count("?") - 1]
@@ -225,7 +232,12 @@ def _require_folded(statement: _Statement, values: list[int]) -> None:
         statement.require_same(rules.IGNORES_LIST_LENGTH, "the length of a list", {index: longer})
 
 
-def _letter(token: Token) -> str:
+def _symbol(token: Token, *, is_value: bool) -> str:
+    """Return the stand-in for a token in the outline in which a pattern looks for a list."""
+    if is_value:
+        return "?"
+    if token.kind is TokenKind.SIGN:
+        return token.text.lower()
     if token.kind is TokenKind.BLANK:
         return " "
     return "I" if token.text.lower() == "in" else "x"

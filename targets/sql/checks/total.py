@@ -86,10 +86,17 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
         _require_answer(name, text, result, any_text=subject.features.any_text)
 
 
+def _needs_digest(text: str, *, any_text: bool) -> bool:
+    """Return whether an empty result is wrong, because the text is more than comments."""
+    if any_text:
+        return not is_blank(text)
+    return _STATEMENT.match(text) is not None
+
+
 def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> None:
     if not isinstance(result, str):
         return
-    if not result.strip() and (not is_blank(text) if any_text else _STATEMENT.match(text)):
+    if not result.strip() and _needs_digest(text, any_text=any_text):
         raise Violation(
             f"total: {name} returns an empty result for a statement",
             repr(text[:80]),

@@ -70,9 +70,9 @@ def assess(failed: FailedCase) -> Assessment:
         return Assessment(_class_of_input(failed), package_rules.KEEPS_FILES)
     rule = _OF_FACTS.get(facts if isinstance(facts, Demand) else type(facts))
     if failed.violation is not None and facts is None and subject.name in _WITH_GRAMMARS:
-        is_path = subject.name == "sqlglot-jsonpath"  # its accidents are violations too
-        found = _class_of_input(failed) if is_path else InputClass.VALID
-        return Assessment(found, package_rules.KEEPS_MEANING)
+        if subject.name == "sqlglot-jsonpath":  # its accidents are violations too
+            return Assessment(_class_of_input(failed), package_rules.KEEPS_MEANING)
+        return Assessment(InputClass.VALID, package_rules.KEEPS_MEANING)
     return Assessment(_class_of_input(failed), rule)
 
 
@@ -80,7 +80,9 @@ def _of_digests(facts: Digests, subject: Implementation, *, is_generated: bool) 
     pair = facts.pair
     features = subject.features
     lexer = Lexer.of(features, pair.promise)
-    input_class = _class_of_pair(pair) if is_generated else validity.class_of(pair.second, lexer)
+    input_class = _class_of_pair(pair)
+    if not is_generated:  # a pair that was made from any text may be invalid
+        input_class = validity.class_of(pair.second, lexer)
     if leaks.find(facts, lexer):
         return Assessment(input_class, rules.HIDES_LITERALS)
     if pair.claim is Claim.HIDDEN:
@@ -91,7 +93,9 @@ def _of_digests(facts: Digests, subject: Implementation, *, is_generated: bool) 
 
 
 def _class_of_pair(pair: pairs.Pair) -> InputClass:
-    return InputClass.MALFORMED if pair.promise == MALFORMED else InputClass.VALID
+    if pair.promise == MALFORMED:
+        return InputClass.MALFORMED
+    return InputClass.VALID
 
 
 def _class_of_input(failed: FailedCase) -> InputClass:
@@ -100,14 +104,17 @@ def _class_of_input(failed: FailedCase) -> InputClass:
         return _class_of_pair(pair)
     if failed.check == "linear" and large_growth.requested(failed.data):
         return InputClass.EXTREME
-    text = read(failed.data)[0]
+    text, _ = read(failed.data)
     features = subject.features
     if subject.name == "sqlglot-jsonpath":
-        return InputClass.VALID if sqlglot_jsonpath.is_plain(text) else InputClass.MALFORMED
+        if sqlglot_jsonpath.is_plain(text):
+            return InputClass.VALID
+        return InputClass.MALFORMED
     if subject.digest is None:
         is_routine = isinstance(failed.facts, Boundaries) and splitting.statements(text)
-        found = validity.class_of(text, Lexer(has_quoted_names=True))
-        return InputClass.VALID if is_routine and "begin" in splitting.meaning(text) else found
+        if is_routine and "begin" in splitting.meaning(text):
+            return InputClass.VALID  # SQLite, which judges the others, has no stored routines
+        return validity.class_of(text, Lexer(has_quoted_names=True))
     if failed.check in ("literals", "idempotent") and not features.any_text:
         text = portable_statements.written(portable_statements.tokens(text, features.dialect))
     return validity.class_of(text, Lexer.of(features))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Callable
 from typing import Final
 
@@ -22,16 +23,17 @@ def growing(
     fixed = len(pattern.head + pattern.middle + pattern.tail)
     times = max(FACTOR, (length - fixed) // len(pattern.left + pattern.right))
     terms = []
-    for index, part in enumerate(
-        (pattern.head, pattern.left, pattern.middle, pattern.right, pattern.tail)
+    for part, is_repeated in (
+        (pattern.head, False),
+        (pattern.left, True),
+        (pattern.middle, False),
+        (pattern.right, True),
+        (pattern.tail, False),
     ):
         text = part.decode("utf-8", "replace")
-        if index % 2 and NUMBERED in text:
-            numbered = f'{literal(text)}.replace("{NUMBERED}", f"{{n:x}}")'
-            terms.append(f'"".join({numbered} for n in range(size))')
-        elif text:
-            terms.append(f"{_factor(text)} * size" if index % 2 else literal(text))
-    small = -(-times // FACTOR)
+        if text:
+            terms.append(_repeated(text) if is_repeated else literal(text))
+    small = math.ceil(times / FACTOR)
     return scripts.linear(setting, call(" + ".join(terms)), small, small * FACTOR)
 
 
@@ -52,6 +54,11 @@ def slow(setting: scripts.Setting, call: str) -> scripts.Script:
     return scripts.recorded(timed.script([call], test), f"(takes more than {BRIEF_S} s)")
 
 
-def _factor(text: str) -> str:
+def _repeated(text: str) -> str:
+    """Return the expression for `size` copies of a text."""
     written = literal(text)
-    return written if len(text) <= SHORT else f"({written})"
+    if NUMBERED in text:
+        return f'"".join({written}.replace("{NUMBERED}", f"{{n:x}}") for n in range(size))'
+    if len(text) > SHORT:  # the literal of a long text may be a sum
+        return f"({written}) * size"
+    return f"{written} * size"

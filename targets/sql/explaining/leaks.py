@@ -15,6 +15,10 @@ from fuzzfarm.targets.sql.inputs.pairs import WORD_MARKER, Claim
 
 MOST_LITERALS: Final = 100
 _WORD: Final = re.compile(r"\w+")
+_RUN_IN_STRING: Final = re.compile(r"(?<![\\$])\b\w+(?!\w*['$]\w)")
+"""A word of a string's content, as opposed to a prefix, an escape or the tag of a dollar quote."""
+_DIGITS: Final = re.compile(r"\d+")
+_MOST_RUNS: Final = 4
 _LEAST_PART: Final = 4
 """The length from which a part of a word counts as data. `?e3` for `1e3` shows only a form."""
 
@@ -58,7 +62,8 @@ def _words(text: str) -> set[str]:
 
 
 def _holds(literal: str, words: set[str]) -> bool:
-    own = _words(literal.partition("'")[2] or literal)
+    _prefix, _, content = literal.partition("'")
+    own = _words(content or literal)
     return bool(own & words) or any(len(word) >= _LEAST_PART and word in literal for word in words)
 
 
@@ -77,8 +82,8 @@ def planted(leak: Leak, reveals: Callable[[str, str], bool]) -> tuple[str, str] 
 
 def _with_secret(literal: Token, secret: str) -> Iterator[str]:
     text = literal.text
-    runs = r"(?<![\\$])\b\w+(?!\w*['$]\w)" if literal.kind is TokenKind.STRING else r"\d+"
-    for run in [*re.finditer(runs, text)][::-1][:4]:
+    runs = _RUN_IN_STRING if literal.kind is TokenKind.STRING else _DIGITS
+    for run in [*runs.finditer(text)][::-1][:_MOST_RUNS]:
         yield text[: run.start()] + secret + text[run.end() :]
     if WORD_MARKER in text:  # its length may matter
         yield text.replace(WORD_MARKER, secret)

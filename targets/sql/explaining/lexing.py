@@ -38,7 +38,11 @@ class Lexer:
                 has_hash_comments=True,
             )
         is_postgresql = features.dialect == POSTGRESQL
-        return cls(not is_postgresql, is_postgresql, not (is_postgresql or features.any_text))
+        return cls(
+            has_escapes=not is_postgresql,
+            has_quoted_names=is_postgresql,
+            has_hash_comments=not (is_postgresql or features.any_text),
+        )
 
     def tokens(self, text: str) -> list[Token]:
         """Return the tokens, which join to the text again."""
@@ -49,19 +53,25 @@ class Lexer:
 @functools.cache
 def _pattern(lexer: Lexer) -> re.Pattern[str]:
     quoted = _ESCAPING if lexer.has_escapes else _PLAIN
-    strings = [_ESCAPING.format("'").join(("[eE]", "")), quoted.format("'").join(("[xXbBnN]?", ""))]
-    strings.append(r"(?P<tag>\$(?:[^\W\d]\w*+)?\$).*?(?:(?P=tag)|\Z)")
+    strings = [
+        "[eE]" + _ESCAPING.format("'"),
+        "[xXbBnN]?" + quoted.format("'"),
+        r"(?P<tag>\$(?:[^\W\d]\w*+)?\$).*?(?:(?P=tag)|\Z)",
+    ]
     names = ["`[^`]*+`?"]
-    (names if lexer.has_quoted_names else strings).append(quoted.format('"'))
+    if lexer.has_quoted_names:
+        names.append(quoted.format('"'))
+    else:
+        strings.append(quoted.format('"'))
+    line_comment = "--|#" if lexer.has_hash_comments else "--"
     patterns = {
         TokenKind.BLANK: r"\s+",
-        TokenKind.COMMENT: rf"(?:--{'|#' * lexer.has_hash_comments})[^\n]*+\n?|/\*.*?(?:\*/|\Z)",
+        TokenKind.COMMENT: rf"(?:{line_comment})[^\n]*+\n?|/\*.*?(?:\*/|\Z)",
         TokenKind.STRING: "|".join(strings),
         TokenKind.NAME: "|".join(names),
         TokenKind.NUMBER: r"(?:[0-9]|(?<![\w$])\.[0-9])(?:[0-9.]*+[eE][+-][0-9])?[\w.]*+",
         TokenKind.WORD: r"[^\W\d][\w$]*+",
         TokenKind.SIGN: r"<=|>=|<>|!=|\|\||::|[$:][0-9]+|%s\b|%\(\w+\)s|.",
     }
-    return re.compile(
-        "|".join(f"(?P<{kind.name}>{it})" for kind, it in patterns.items()), re.DOTALL
-    )
+    groups = (f"(?P<{kind.name}>{pattern})" for kind, pattern in patterns.items())
+    return re.compile("|".join(groups), re.DOTALL)

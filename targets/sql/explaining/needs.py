@@ -60,6 +60,7 @@ _KEYWORDS: Final = frozenset(
 )
 """The keywords that stand for a construct. Others, such as FROM or THEN, only come with one."""
 _MERGING: Final = frozenset("+-*/%^&|@#")
+"""The operators that a lexer may merge with the start of a comment."""
 _PLAIN_SIGNS: Final = frozenset("=,().*")
 
 
@@ -82,8 +83,10 @@ def forms(tokens: Sequence[Token]) -> tuple[str, ...]:
 
 
 def _form(token: Token) -> str:
-    known = _FORMS.get(token.kind, {}).items()
-    return next((form for it, form in known if re.search(it, token.text, re.DOTALL)), "")
+    for pattern, form in _FORMS.get(token.kind, {}).items():
+        if re.search(pattern, token.text, re.DOTALL):
+            return form
+    return ""
 
 
 def constructs(tokens: Sequence[Token]) -> tuple[str, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
@@ -41,7 +41,9 @@ def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
     """Return the calls that show a failure."""
     facts = failed.facts
     attempt = failed.attempt
-    pair = facts.pair if isinstance(facts, Digests) else pairs.decode(failed.data)
+    pair = pairs.decode(failed.data)
+    if isinstance(facts, Digests):
+        pair = facts.pair
     lexer = Lexer.of(subject.features, pair.promise if pair else "")
     writer = _Writer(subject, Spelling.of(subject.code, failed.calls), lexer)
     if isinstance(facts, Digests):
@@ -147,10 +149,16 @@ class _Writer:
         needed = self.needs(text)
         if not needs.forms(self._lexer.tokens(text)):
             # A clause that the normalizer skips reveals both kinds, and is one bug.
-            own, other = (secret, f"'{SECRET}'") if is_number else (f"'{secret}'", SECRET_NUMBER)
-            if not self._reveals(text.replace(own, other), other.strip("'")):
+            if is_number:
+                reveals_other = self._reveals(text.replace(secret, f"'{SECRET}'"), SECRET)
+            else:
+                swapped = text.replace(f"'{secret}'", SECRET_NUMBER)
+                reveals_other = self._reveals(swapped, SECRET_NUMBER)
+            if not reveals_other:
                 needed += (kind.value,)
-        digest = "digest" if secret in (self._digest(text) or "") else "digest.lower()"
+        digest = "digest"
+        if secret not in (self._digest(text) or ""):  # the normalizer changes its case
+            digest = "digest.lower()"
         script = self.asserting({"digest": text}, f"{literal(secret)} not in {digest}")
         found = self.explanation(
             f"no part of {secret if is_number else repr(secret)}", needed, script
@@ -177,8 +185,8 @@ class _Writer:
 
     def _hides_plain_values(self, frame: str) -> bool:
         return all(
-            self._digest(frame.replace("{}", one)) == self._digest(frame.replace("{}", other))
-            for one, other in (("1", "2"), ("'x'", "'y'"))
+            self._digest(frame.replace("{}", value)) == self._digest(frame.replace("{}", other))
+            for value, other in (("1", "2"), ("'x'", "'y'"))
         )
 
     def _for_relation(self, pair: Pair) -> Explanation:
@@ -195,14 +203,14 @@ class _Writer:
         elif self._is_owed_anywhere(pair):
             texts = shrunk(self._with_gap_moved(texts, fails), self._lexer, fails)
         named = dict(zip(("first", "second"), texts, strict=True))
+        assertion = "first != second" if must_differ else "first == second"
+        calls = "both statements"
         if pair.premise:
             named = dict(zip(("shorter", "longer"), pair.premise, strict=True)) | named
-        assertion = "first != second" if must_differ else "first == second"
-        script = self.asserting(
-            named, f"{assertion} or shorter != longer" if pair.premise else assertion
-        )
+            assertion += " or shorter != longer"
+            calls = "the last two statements"
+        script = self.asserting(named, assertion)
         expected = "different digests" if must_differ else "the same digest"
-        calls = "the last two statements" if pair.premise else "both statements"
         return self.explanation(f"{expected} for {calls}", self._needs_of(pair, texts), script)
 
     def _is_owed_anywhere(self, pair: Pair) -> bool:
@@ -218,27 +226,36 @@ class _Writer:
         """Return a plain statement with the comments or whitespace that differ, if that fails."""
         tokens = zip(*map(self._lexer.tokens, texts), strict=False)
         gaps = [
-            both for both in tokens if both[0] != both[1] and both[0].kind is both[1].kind in GAPS
+            (first, second)
+            for first, second in tokens
+            if first != second and first.kind is second.kind and first.kind in GAPS
         ]
-        for both in gaps[:_MOST_MOVED]:
-            frame = "SELECT a{}FROM t" if both[0].kind is TokenKind.BLANK else "SELECT a {} FROM t"
-            if fails(*(moved := tuple(frame.format(gap.text) for gap in both))):
+        for first, second in gaps[:_MOST_MOVED]:
+            frame = "SELECT a {} FROM t"
+            if first.kind is TokenKind.BLANK:
+                frame = "SELECT a{}FROM t"
+            moved = (frame.format(first.text), frame.format(second.text))
+            if fails(*moved):
                 return moved
         return texts
 
     def _needs_of(self, pair: Pair, texts: tuple[str, ...]) -> tuple[str, ...]:
         first, second = map(self._lexer.tokens, texts)
         if pair.claim is not Claim.HIDDEN and pair.promise and not self._is_owed_anywhere(pair):
-            return (pair.promise.partition(":")[2].replace("-", " "),)
+            _, _, word = pair.promise.partition(":")
+            return (word.replace("-", " "),)
         if pair.difference in (TokenKind.SIGN.value, TABLE):
             return (pair.difference,)
         if pair.claim is Claim.DIFFERENT:
             lettered = self._digest(re.sub(r"(?<=\w)\d+", "x", texts[1]))
             if lettered != self._digest(texts[0]):
                 return ("digits in names",)
-        forms = needs.forms([*first, *second])
+        if forms := needs.forms([*first, *second]):
+            return forms
         has_place = pair.claim is not Claim.SAME or pair.difference == LENGTH
-        return forms or (has_place and needs.constructs(second)) or (pair.difference,)
+        if has_place and (constructs := needs.constructs(second)):
+            return constructs
+        return (pair.difference,)
 
     def for_length(self, facts: Shorter) -> Explanation:
         """Explain a digest that is too long."""
@@ -283,7 +300,9 @@ class _Writer:
         def fails(statement: str) -> bool:
             return same_failure.is_same(same_failure.error_of(lambda: self._run(statement)), error)
 
-        return shrunk((text,), self._lexer, fails)[0] if same_failure.is_cheap(error) else text
+        if same_failure.is_cheap(error):
+            (text,) = shrunk((text,), self._lexer, fails)
+        return text
 
 
 def _accessor(record: object, field: int | None) -> str:
@@ -292,8 +311,10 @@ def _accessor(record: object, field: int | None) -> str:
         return ""
     inside = parts(record)
     if isinstance(record, Mapping):
-        return f"[{literal(inside[field - 1])}]"
-    names = getattr(record, "_fields", ()) if isinstance(record, tuple | list) else dir(record)
+        return f"[{literal(inside[field - 1])}]"  # keys and values alternate among the parts
+    names: Iterable[str] = dir(record)
+    if isinstance(record, tuple | list):
+        names = getattr(record, "_fields", ())
     public_first = sorted(names, key=lambda name: name.startswith("_"))
     held = (name for name in public_first if getattr(record, name, None) == inside[field])
     return next((f".{name}" for name in held), f"[{field}]")

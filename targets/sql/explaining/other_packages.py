@@ -50,11 +50,13 @@ def _caller(name: str, attempt: Attempt, error: BaseException) -> Callable[[str]
     if name == "sqlglot-parse":
         choices = Choices(attempt.options)
         read = choices.choice(DIALECTS)
-        write = choices.choice(DIALECTS) if attempt.operation == "transpile" else read
+        write = read
+        if attempt.operation == "transpile":
+            write = choices.choice(DIALECTS)
         return lambda text: f'sqlglot.transpile({text}, read="{read}", write="{write}")'
     if name == "sql-metadata":
         frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
-        own = (one for one in frames if one.f_globals["__name__"].startswith("sql_metadata"))
+        own = (frame for frame in frames if frame.f_globals["__name__"].startswith("sql_metadata"))
         if attribute := next((frame.f_code.co_name for frame in own), ""):
             return lambda text: f"Parser({text}).{attribute}".removesuffix(".__init__")
     return None

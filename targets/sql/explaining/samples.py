@@ -21,6 +21,8 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
     text = samples.get(broken.trait) or next(reversed(given), None)
     spelling = Spelling.of(code, broken.calls)
     results = {"digest": spelling.call(literal(text or SAMPLES[0]))}
-    assertion = "isinstance(digest, str) and digest" if code.contract.shape else "digest"
+    assertion = "digest"
+    if code.contract.shape:
+        assertion = "isinstance(digest, str) and digest"
     script = scripts.asserting(scripts.Setting(spelling.imports), results, assertion)
     return Explanation(function=spelling.function, expected="a digest", script=script)

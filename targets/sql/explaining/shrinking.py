@@ -86,14 +86,17 @@ class _Search:
 
     def run(self) -> None:
         """Shrink `slots`."""
-        any(map(self._accept, self._with_plain_conditions()))
+        self._accept_first(self._with_plain_conditions())
         before = None
         while before != self.slots and self._has_budget():
             before = self.slots
             self._drop_spans()
             for index in range(len(self.slots)):
-                while any(map(self._accept, self._simpler(index))):
+                while self._accept_first(self._simpler(index)):
                     pass
+
+    def _accept_first(self, candidates: Iterator[list[Slot]]) -> bool:
+        return any(map(self._accept, candidates))
 
     def _has_budget(self) -> bool:
         return len(self._seen) < MOST_CANDIDATES and self._calls < MOST_CALLS
@@ -105,12 +108,15 @@ class _Search:
         for index, slot in enumerate(slots):
             if slot[0].lower() in ("where", "having", "on"):
                 head = slots[: index + 1]
-                depth = sum({"(": 1, ")": -1}.get(one[0], 0) for one in head)
-                middle, tail = (
-                    [(it,) * self._count for it in text] for text in (" b = ", ")" * depth)
-                )
+                depth = sum({"(": 1, ")": -1}.get(earlier[0], 0) for earlier in head)
+                middle = self._slots_of(" b = ")
+                tail = self._slots_of(")" * depth)
                 later = [value for value in values if value in slots[index:]]
                 yield from ([*head, *middle, value, *tail] for value in later[:MOST_VALUES])
+
+    def _slots_of(self, text: str) -> list[Slot]:
+        """Return the slots that put each character of a text into every statement."""
+        return [(character,) * self._count for character in text]
 
     def _is_literal(self, text: str) -> bool:
         return any(token.kind in LITERALS for token in self._lexer.tokens(text))
@@ -125,7 +131,7 @@ class _Search:
                 slots = self.slots
                 is_dropped = self._accept(slots[:start] + slots[start + length :])
                 start = min(start - (length if is_dropped else 1), len(self.slots) - length)
-        while any(map(self._accept, self._unwrapped())):
+        while self._accept_first(self._unwrapped()):
             pass
 
     def _unwrapped(self) -> Iterator[list[Slot]]:
@@ -173,7 +179,7 @@ class _Search:
             plain = {TokenKind.STRING: f"'{word}'", TokenKind.COMMENT: f"/* {word} */"}
             opening, content, closing = parts.groups()
             contents = (word, *_without_units(content))
-            found = [plain.get(kind, text), *(opening + one + closing for one in contents)]
+            found = [plain.get(kind, text), *(opening + inside + closing for inside in contents)]
         else:
             return
         for other in found:

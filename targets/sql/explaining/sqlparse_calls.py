@@ -155,10 +155,11 @@ def _smallest(
         return same_failure.error_of(lambda: operation(text, Choices(attempt.options)))
 
     options = call.options
-    for name in call.options if call.function == _FUNCTIONS["format"] else ():
-        fewer = {other: value for other, value in options.items() if other != name}
-        if same_failure.is_same(error_of(call.text, fewer), error):
-            options = fewer
+    if call.function == _FUNCTIONS["format"]:
+        for name in call.options:
+            fewer = {other: value for other, value in options.items() if other != name}
+            if same_failure.is_same(error_of(call.text, fewer), error):
+                options = fewer
     (text,) = shrunk(
         (call.text,), LEXER, lambda text: same_failure.is_same(error_of(text, options), error)
     )
@@ -193,7 +194,8 @@ def _for_format(call: _Call, demand: object) -> Explanation:
             expected, _equal(f"comments({formatted})", wanted, sql, shown=formatted)
         )
     if demand is Demand.SAME_CODE:
-        case = ".lower()" if {"keyword_case", "identifier_case"} & set(options) else ""
+        changes_case = "keyword_case" in options or "identifier_case" in options
+        case = ".lower()" if changes_case else ""
         code = "outline" if "truncate_strings" in options else "code"
         script = _equal(f"{code}({formatted}{case})", f"{code}(sql{case})", sql, shown=formatted)
         return call.explanation("the same tokens, with other whitespace", script)
@@ -263,18 +265,17 @@ def _group(kind: str, text: str) -> str:
 def _for_exception(call: _Call, error: BaseException) -> Explanation:
     """Explain an exception of the call, or of a method that the check has called on its tree."""
     frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
-    first = next((one for one in frames if one.f_globals["__name__"].startswith("sqlparse")), None)
+    own = (frame for frame in frames if frame.f_globals["__name__"].startswith("sqlparse"))
+    first = next(own, None)
     group = first.f_locals.get("self") if first else None
     if first is None or not getattr(group, "is_group", False):
         script = scripts.raising(SETTING, call.written(), error, may_reject=True)
         return call.explanation("a result or SQLParseError", script)
     kind = type(group).__name__
     name = first.f_code.co_name
-    code = (
-        f"group.{name}"
-        if isinstance(getattr(type(group), name, None), property)
-        else f"group.{name}()"
-    )
+    code = f"group.{name}"
+    if not isinstance(getattr(type(group), name, None), property):
+        code += "()"
     if first.f_code.co_flags & inspect.CO_GENERATOR:
         code = f"list({code})"
     statements = [f"statements = {call.written()}", _group(kind, str(group))]

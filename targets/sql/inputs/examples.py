@@ -16,25 +16,10 @@ WITHOUT_VALUES: Final = (
 )
 _WITHOUT_STATEMENT: Final = ("", " ", ";", "-- why", "/* why */")
 _UNFINISHED: Final = (
-    *("'", "'x", "'x\\", "'x''", '"x', "`x", "[x", "$", "$$x", "$q", "x'", "-", "--", "/", "/*"),
-    *(
-        "/* x *",
-        "#",
-        ".",
-        "1.",
-        "1e",
-        "1e+",
-        "0x",
-        ":",
-        "%",
-        "@",
-        "(",
-        ")",
-        "( )",
-        "a IN",
-        "a IN (1,",
-    ),
-)
+    "'", "'x", "'x\\", "'x''", '"x', "`x", "[x", "$", "$$x", "$q", "x'", "-", "--", "/", "/*",
+    "/* x *", "#", ".", "1.", "1e", "1e+", "0x", ":", "%", "@", "(", ")", "( )", "a IN",
+    "a IN (1,",
+)  # fmt: skip
 """The beginning of each token and bracket, because logs cut statements off anywhere."""
 
 

@@ -2,6 +2,9 @@
 
 A word demands these pairs and no others, and its trial runs them all. A saved word therefore holds.
 The statements are simple, so that a bug in one area does not cost the words of another.
+
+Give a new word at least three pairs, and list it in `interface.py` and on the manual page. A
+further pair for an existing word tightens the contracts that users have saved.
 """
 
 from __future__ import annotations

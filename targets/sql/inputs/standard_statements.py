@@ -6,21 +6,10 @@ from collections.abc import Iterator
 from typing import Final
 
 _LITERALS: Final = (
-    *("1", "0", "-7", "2.5", ".5", "1e3", "12345678901234567890", "NULL", "TRUE"),
-    *(
-        "'x'",
-        "''",
-        "'it''s'",
-        "'a b'",
-        "'a;b'",
-        "'--'",
-        "'/*'",
-        "'%'",
-        "'\"'",
-        "'a\nb'",
-        "'\xe9\u4e2d'",
-    ),
-)
+    "1", "0", "-7", "2.5", ".5", "1e3", "12345678901234567890", "NULL", "TRUE",
+    "'x'", "''", "'it''s'", "'a b'", "'a;b'", "'--'", "'/*'", "'%'", "'\"'", "'a\nb'",
+    "'\xe9\u4e2d'",
+)  # fmt: skip
 _CONDITIONS: Final = (
     *(f"b {operator} {{0}}" for operator in ("=", "<>", "!=", "<", "<=", ">", ">=", "LIKE")),
     *(f"b = a {operator} {{0}}" for operator in "+-*/%"),

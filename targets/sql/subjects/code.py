@@ -57,8 +57,10 @@ def adapt(sampler: Sampler) -> Implementation:
             note("rejected with", rejection.error)
             code.note_rejection(text, rejection)
             return None
-        if field is not None and field < len(fields := parts(result)):
-            result = fields[field]
+        if field is not None:
+            fields = parts(result)
+            if field < len(fields):
+                result = fields[field]
         if isinstance(result, str):
             return result
         if result is None and may_return_none:

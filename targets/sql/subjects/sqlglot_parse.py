@@ -3,6 +3,10 @@
 sqlglot preserves the meaning of valid SQL. For invalid SQL it guarantees only that it raises its
 own errors. A rejected or changed text therefore counts only if it matches the grammar of the
 vendor's documented syntax.
+
+The output of a round trip must parse with the same operator grouping and all names, also when it is
+pretty-printed or the tree is copied, pickled or dumped. The target dialect must accept the output
+of a transpilation, with unchanged strings.
 """
 
 from __future__ import annotations

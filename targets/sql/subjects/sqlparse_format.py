@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import contextlib
-import itertools
 import math
 import re
 from collections.abc import Callable, Mapping
@@ -158,7 +157,9 @@ def require_kept(text: str, result: str, options: Options) -> None:
         if _broken(text, sqlparse.format(text, **fewer), fewer) == broken:
             needed = fewer
     how = ", ".join(name for name in needed if name not in _MINOR)
-    demand = Demand.SAME_COMMENTS if broken in _OF_COMMENTS else Demand.SAME_CODE
+    demand = Demand.SAME_CODE
+    if broken in _OF_COMMENTS:
+        demand = Demand.SAME_COMMENTS
     raise reworded(
         f"format: {broken}, by {how or 'default'}",
         f"{text[:80]!r} became {result[:80]!r}",
@@ -206,12 +207,9 @@ def _meaning(pieces: list[Piece], options: Options, *, recased: bool) -> list[Pi
 
 def _change(before: list[Piece], after: list[Piece]) -> str:
     """Describe in a few words what happened to the first token that differs."""
-    at = sum(
-        1
-        for _ in itertools.takewhile(
-            lambda pair: pair[0] == pair[1], zip(before, after, strict=False)
-        )
-    )
+    at = 0
+    while at < min(len(before), len(after)) and before[at] == after[at]:
+        at += 1
     if at == len(before):
         return f"a {after[at].kind} too many"
     old = before[at]

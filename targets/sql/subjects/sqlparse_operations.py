@@ -269,13 +269,14 @@ def _require_names(identifier: Any) -> None:
         )
     if _DOTTED.fullmatch(text):
         name = identifier.get_real_name()
-        if name != text.rpartition(".")[2]:
+        _, _, last = text.rpartition(".")
+        if name != last:
             raise Violation(
                 "total: get_real_name is not the last of the names",
                 text,
-                expected=text.rpartition(".")[2],
+                expected=last,
                 actual=name,
-                facts=Answer("Identifier", text, "get_real_name", text.rpartition(".")[2]),
+                facts=Answer("Identifier", text, "get_real_name", last),
             )
 
 
