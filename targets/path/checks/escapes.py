@@ -32,10 +32,14 @@ def resolve_all(data: bytes, resolver: ResolverSubject) -> list[tuple[str, pathl
 def _spellings(data: bytes, resolver: ResolverSubject) -> Iterator[str]:
     """Yield the path as it is sent, and as a framework passes it on unless the subject decodes."""
     target = parse(data, resolver.site).target
-    target = target if target.startswith(b"/") else b"/" + target
+    if not target.startswith(b"/"):
+        target = b"/" + target
     sent = target.decode("utf-8", "replace")
     yield sent
-    if not resolver.features.decodes and (decoded := urllib.parse.unquote(sent)) != sent:
+    if resolver.features.decodes:
+        return
+    decoded = urllib.parse.unquote(sent)
+    if decoded != sent:
         yield decoded
 
 

@@ -73,7 +73,9 @@ def _resolved(path: str, resolver: ResolverSubject) -> str | None:
     """Return the real name, relative to the root, that the resolver gives for a path."""
     note("sent", path)
     file = resolver.resolve(path)
-    return None if file is None else os.path.relpath(real_path(file), resolver.site.strict)
+    if file is None:
+        return None
+    return os.path.relpath(real_path(file), resolver.site.strict)
 
 
 def found_for(url: str, resolver: ResolverSubject) -> str | None:

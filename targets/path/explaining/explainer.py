@@ -70,7 +70,8 @@ def explain(failed: FailedCase) -> Explanation | None:
         expected, script = writer.for_wrong_answer(facts, failed.calls)
         needs = tuple(_needs(facts, resolver))
         return Explanation(function=function, expected=expected, needs=needs, script=script)
-    if not isinstance(path := failed.attempt, str) or failed.violation is not None:
+    path = failed.attempt
+    if not isinstance(path, str) or failed.violation is not None:
         return Explanation(function=function)
     script = scripts.raising(writer.setting(path), writer.call(path), failed.error, may_reject=True)
     return Explanation(function=function, expected="a path or a rejection", script=script)
@@ -116,7 +117,8 @@ class _Writer:
         spellings = {base: "str(tmp_path)", base[1:]: "str(tmp_path)[1:]"}
         spellings[base.replace("/", "%2f")] = 'str(tmp_path).replace("/", "%2f")'
         pieces = re.split(f"({'|'.join(map(re.escape, spellings))})", path)
-        return " + ".join(spellings.get(one) or literal(one) for one in pieces if one) or '""'
+        terms = [spellings.get(piece) or literal(piece) for piece in pieces if piece]
+        return " + ".join(terms) or '""'
 
     def for_wrong_answer(
         self, facts: Inside | Names | Avoids, made: Sequence[Call]
@@ -164,8 +166,10 @@ def _needs(facts: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterato
         yield "a symbolic link"
     elif isinstance(facts, Inside) and ".." not in decoded:
         yield "an absolute path"
+    elif ".." in facts.path:
+        yield "a parent segment"
     elif ".." in decoded:
-        yield "a parent segment" if ".." in facts.path else "an encoded parent segment"
+        yield "an encoded parent segment"
     elif decoded != facts.path:
         yield "percent-encoding"
 

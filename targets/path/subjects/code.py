@@ -87,11 +87,11 @@ class Shape:
         """Call the code. A method's class takes the root, unless the method does."""
         root = self.root_type(self.root)
         given = path if self.has_slash else path[1:]
-        if not self.is_root_first:
-            if self.code.is_method:
-                return self.code.call(self.code.bound(root), given)
-            return self.code(given, root)
-        return self.code(root, given)
+        if self.is_root_first:
+            return self.code(root, given)
+        if self.code.is_method:
+            return self.code.call(self.code.bound(root), given)
+        return self.code(given, root)
 
 
 @adapter("path", SHAPES)

@@ -42,12 +42,12 @@ def _words(resolver: ResolverSubject) -> Iterator[Trial]:
     decodes = resolver.features.decodes
     unseen = () if decodes else NEED_DECODING
     for word, found in FOUND.items():
-        if word not in unseen and _keeps(resolver, Features(decodes=decodes, finds=(word,)), found):
+        finding = Features(decodes=decodes, finds=(word,))
+        if word not in unseen and _keeps(resolver, finding, found):
             yield Trial("finds", [word], _SERVE, _inputs(found), cost=_WORD_COST)
     for word, urls in REFUSED.items():
-        if word not in unseen and _keeps(
-            resolver, Features(decodes=decodes, refuses=(word,)), urls
-        ):
+        refusing = Features(decodes=decodes, refuses=(word,))
+        if word not in unseen and _keeps(resolver, refusing, urls):
             yield Trial("refuses", [word], _SERVE, _inputs(urls), cost=_WORD_COST)
 
 
