@@ -157,12 +157,10 @@ def _where(subject: Implementation, case: EscapeInput, wrong: Wrong) -> str:
     A different failure under fewer conditions is a separate bug, so it does not count as a
     reproduction.
     """
+    is_batch = case.call in (ClientMethod.ROWS, ClientMethod.MANY)
+    by_call = "by executemany" if is_batch else "by callproc"
     parts: dict[str, dict[str, Any]] = {
-        "by executemany"
-        if case.call in (ClientMethod.ROWS, ClientMethod.MANY)
-        else "by callproc": {
-            "call": ClientMethod.EXECUTE,
-        },
+        by_call: {"call": ClientMethod.EXECUTE},
         "with NO_BACKSLASH_ESCAPES": {"backslash_escapes": True},
         "in a charset of wide characters": {"charset": "utf8mb4"},
     }
@@ -186,7 +184,8 @@ def _drop(key: tuple[str, str, bool, bool]) -> None:
     """Close and forget a cached connection."""
     kept = _sessions.pop(key, None)
     if kept is not None:
-        kept[1].close()
+        _, session = kept
+        session.close()
 
 
 @atexit.register
@@ -258,13 +257,12 @@ def _procedure(case: EscapeInput) -> tuple[str, tuple[object, ...]]:
 
 
 def wrong_refusal(case: EscapeInput, error: BaseException) -> Wrong | None:
-    """Return a failure if the client was wrong to reject the case with `error`, and otherwise
-    None."""
+    """Return a failure if the client was wrong to reject the case with `error`, or None."""
     values = [value for row in _rows(case) for value in row]
     if not isinstance(error, (Refused, TypeError, UnicodeError)):
-        location = (
-            "parameters" if case.call is not ClientMethod.PROCEDURE else "name of a procedure"
-        )
+        location = "parameters"
+        if case.call is ClientMethod.PROCEDURE:
+            location = "name of a procedure"
         return Wrong(location, f"raises an undocumented {type(error).__name__}", str(error)[:300])
     if case.call is ClientMethod.PROCEDURE and _procedure(case)[0] != "p":
         return None

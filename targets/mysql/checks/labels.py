@@ -155,9 +155,10 @@ def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> 
             return "classify: an ignored form turns a read into no read"
     elif statement.has_inner_comment and is_right(statement.plain):
         return "classify: a comment makes a statement count as a read"
+    if demand.is_read and statement.kind is Kind.SELECT:
+        return f"classify: {_CALLED[Kind.SELECT]} counts as no read"
     if demand.is_read:
-        called = _CALLED[Kind.SELECT] if statement.kind is Kind.SELECT else "a declared read"
-        return f"classify: {called} counts as no read"
+        return "classify: a declared read counts as no read"
     return f"classify: {_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.mysql.checks import rules
@@ -23,6 +23,10 @@ MODEST_BYTES: Final = 4096
 _BOUNDARY: Final = "packets: the reader finds the wrong end of a packet"
 """The one crash key for the several ways in which a misread length shows."""
 _ERROR: Final = b"\xff"
+_USUAL_CHUNKS: Final = 40
+"""The number of chunks into which a long stream is split, roughly."""
+_MOST_JOINED_BYTES: Final = 1 << 30
+"""The largest value of MySQL's `max_allowed_packet`."""
 PEAK_BYTES: Final = 2 << 20
 """The memory that a reader may use for a stream of modest size."""
 
@@ -47,7 +51,11 @@ def require(data: bytes, parts: Parts) -> None:
         if stream == previous:
             continue
         packets, rest = framing.split(stream)
-        for chunks in [[stream]] if is_whole or previous else _cuttings(stream):
+        # The numberings differ only in their numbers, so one of them is enough to try chunks.
+        cuttings: Iterable[list[bytes]] = [[stream]]
+        if not is_whole and not previous:
+            cuttings = _cuttings(stream)
+        for chunks in cuttings:
             note("sent", chunks)
             attempts.record(chunks)
             _require_reading(chunks, packets, rest, parts)
@@ -78,7 +86,7 @@ def _require_reading(
 def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
     """Yield the stream in one piece, and in chunks whose size depends on its content."""
     yield [stream]
-    size = max(1 + zlib.crc32(stream[:64]) % 7, len(stream) // 40)
+    size = max(1 + zlib.crc32(stream[:64]) % 7, len(stream) // _USUAL_CHUNKS)
     if size < len(stream) < MAX_PAYLOAD:
         yield [stream[start : start + size] for start in range(0, len(stream), size)]
 
@@ -183,7 +191,8 @@ def _require_content(index: int, packet: Packet, value: object, parts: Parts) ->
 def must_accept(packets: list[Packet], rest: bytes, parts: Parts) -> bool:
     """Return whether no limit, sequence number or error packet gives a reason to reject."""
     features = parts.features
-    limit = features.max_payload_bytes or (1 << 30 if features.joins else MODEST_BYTES)
+    default_limit = _MOST_JOINED_BYTES if features.joins else MODEST_BYTES
+    limit = features.max_payload_bytes or default_limit
     if rest:  # the error for a truncated packet may take the earlier ones with it
         return False
     size = 0
@@ -210,7 +219,9 @@ def _flaw(previous: Packet | None, packet: Packet, parts: Parts) -> Flaw | None:
         return Flaw.FIRST_NUMBER
     if len(previous.payload) == MAX_PAYLOAD:
         return Flaw.CONTINUATION_NUMBER
-    return Flaw.LOW_NUMBER if packet.number < max(allowed) else Flaw.HIGH_NUMBER
+    if packet.number < max(allowed):
+        return Flaw.LOW_NUMBER
+    return Flaw.HIGH_NUMBER
 
 
 def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) -> None:

@@ -12,6 +12,14 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ID_END: Final = 5
+"""The offset after the command byte and the four bytes of the ID."""
+
+
+def id_in(payload: bytes) -> int | None:
+    """Return the statement ID of a command, or None if it has no whole one."""
+    if len(payload) < ID_END or payload[0] not in AFTER_ID:
+        return None
+    return int.from_bytes(payload[1:ID_END], "little")
 
 
 def require(payload: bytes, parts: Parts) -> None:
@@ -28,7 +36,7 @@ def require(payload: bytes, parts: Parts) -> None:
                 raise Violation(summary, f"in {payload[:12]!r}", actual=found, facts=payload)
     if command not in AFTER_ID:
         return
-    expected = int.from_bytes(payload[1:ID_END], "little") if len(payload) >= ID_END else None
+    expected = id_in(payload)
     if found is None and expected is not None:
         # The parser may not know this command, or may demand the rest of it.
         is_known = parts.statement_id(payload[:1] + b"\1\0\0\0" + payload[ID_END:]) is not None

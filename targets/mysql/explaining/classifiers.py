@@ -100,16 +100,14 @@ def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanat
 
     assert isinstance(parts.read_label, Label), "the adapter wraps every label"
     read = parts.read_label.value
-    calls = _Calls(
-        spelling.function,
-        Setting([*spelling.imports, "import pickle"]),
-        call,
-        literal(read)
-        if read is None or type(read) in (str, bytes, bool, int)
-        else call(shape.sample),
-        # Instances of a class without `__eq__` are all different.
-        "{}" if read == shape.code(shape.form(shape.sample)) else "pickle.dumps({})",
-    )
+    read_source = call(shape.sample)
+    if read is None or type(read) in (str, bytes, bool, int):
+        read_source = literal(read)
+    # Instances of a class without `__eq__` are all different.
+    has_equality = read == shape.code(shape.form(shape.sample))
+    comparable = "{}" if has_equality else "pickle.dumps({})"
+    setting = Setting([*spelling.imports, "import pickle"])
+    calls = _Calls(spelling.function, setting, call, read_source, comparable)
     if not isinstance(failed.attempt, str):
         return Explanation(function=spelling.function)
     return _explained(failed, failed.attempt, calls, lambda text: labels.require(text, parts))
@@ -119,7 +117,7 @@ def explain_sqlparse(failed: FailedCase) -> Explanation:
     """Return the call of sqlparse."""
     text = failed.data.decode("utf-8", "replace")
     return _explained(
-        failed, text, _SQLPARSE, lambda one: classify.check(one.encode(), failed.subject)
+        failed, text, _SQLPARSE, lambda other: classify.check(other.encode(), failed.subject)
     )
 
 
@@ -137,7 +135,8 @@ def _explained(
             is_same = (facts.text, facts.owed) == (other, failed.facts.owed)
         else:
             is_same = is_alike(found, failed.error)
-        error = found if found and is_same else error
+        if found and is_same:
+            error = found
         return is_same
 
     if isinstance(failed.facts, Mislabelled):
@@ -155,11 +154,14 @@ def _explained(
     else:
         expected = "a label, or a deliberate rejection"
         script = scripts.raising(calls.setting, call, error, may_reject=True)
+    needs: tuple[str, ...] = ()
+    if is_repeatable(error):
+        needs = tuple(_needs(text, owed, failed.subject))
     return Explanation(
         function=calls.function,
         summary=summary_of(error),
         expected=expected,
-        needs=tuple(_needs(text, owed, failed.subject)) if is_repeatable(error) else (),
+        needs=needs,
         script=script,
     )
 
@@ -170,7 +172,9 @@ def _for_label(text: str, owed: Owed, calls: _Calls, subject: Implementation) ->
     sign = "=="
     other = calls.read
     assert subject.parts is not None, "a classifier is a part"
-    read = repr("SELECT") if calls is _SQLPARSE else repr(subject.parts.read_label)
+    read = repr(subject.parts.read_label)
+    if calls is _SQLPARSE:
+        read = repr("SELECT")
     if owed is Owed.READ:
         expected = f"{read}, the label of reads"
     elif owed is Owed.NO_READ:

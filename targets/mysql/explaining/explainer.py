@@ -29,7 +29,9 @@ def assess(failed: FailedCase) -> Assessment | None:
         return id_parsers.assess(failed)
     if failed.check == "classify" or subject.takes_commands:
         return classifiers.assess(failed)
-    return _OF_CLIENTS[failed.check].assess(failed) if failed.check in _OF_CLIENTS else None
+    if failed.check in _OF_CLIENTS:
+        return _OF_CLIENTS[failed.check].assess(failed)
+    return None
 
 
 def explain(failed: FailedCase) -> Explanation | None:

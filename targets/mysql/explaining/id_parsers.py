@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_r
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.mysql.checks import statement_ids
 from fuzzfarm.targets.mysql.checks.parts import payloads_of
-from fuzzfarm.targets.mysql.checks.statement_ids import ID_END
+from fuzzfarm.targets.mysql.checks.statement_ids import ID_END, id_in
 from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, shorter
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID
@@ -34,18 +34,21 @@ _IDS: Final = {
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify the payload. For this parser, one without a whole ID is malformed."""
-    payloads = [failed.facts] if isinstance(failed.facts, bytes) else payloads_of(failed.data)
-    is_valid = all(_id_in(one) is not None for one in payloads)
+    payloads = payloads_of(failed.data)
+    if isinstance(failed.facts, bytes):
+        payloads = [failed.facts]
+    is_valid = all(id_in(payload) is not None for payload in payloads)
     return Assessment(
         InputClass.VALID if is_valid else InputClass.MALFORMED,
-        is_convincing=all(len(one) > 1 for one in payloads),
+        is_convincing=all(len(payload) > 1 for payload in payloads),
     )
 
 
 def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
     """Return the call for the simplest payload that fails like the check's."""
     spelling = Spelling.of(shape.code, failed.calls)
-    if not isinstance(payload := failed.attempt, bytes):
+    payload = failed.attempt
+    if not isinstance(payload, bytes):
         return Explanation(function=spelling.function)
     if is_repeatable(failed.error):
         payload = reduced(
@@ -55,7 +58,7 @@ def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
         )
     setting = scripts.Setting(spelling.imports)
     call = spelling.call(sources.of_bytes(payload[shape.start :]))
-    number = _id_in(payload)
+    number = id_in(payload)
     if failed.violation is None and (number is None or not is_repeatable(failed.error)):
         expected = "a statement ID, or a deliberate rejection"
         script = scripts.raising(setting, call, failed.error, may_reject=True)
@@ -66,9 +69,9 @@ def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
         assertion = f"{place} == {number}"
         if number is None:
             expected = "None or a rejection, because the payload has no whole statement ID"
-            assertion = (
-                f"{place} is None" if place == "result" else f"not result or {place} is None"
-            )
+            assertion = f"{place} is None"
+            if place != "result":
+                assertion = f"not result or {assertion}"
         # An exception on an ID that the parser does not support may become a rejection.
         may_reject = number is None or failed.violation is None
         script = scripts.asserting(setting, {"result": call}, assertion, may_reject=may_reject)
@@ -76,23 +79,18 @@ def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
     return Explanation(function=spelling.function, expected=expected, needs=needs, script=script)
 
 
-def _id_in(payload: bytes) -> int | None:
-    if len(payload) < ID_END or payload[0] not in AFTER_ID:
-        return None
-    return int.from_bytes(payload[1:ID_END], "little")
-
-
 def _simpler(payload: bytes, usual: int) -> Iterator[bytes]:
     """Yield payloads that are closer to a whole command of the kind that the parser knows best."""
     command = payload[:1]
-    number = _id_in(payload)
+    number = id_in(payload)
     if number is None:
         whole = bytes([usual]) + SAMPLE_ID.to_bytes(4, "little")
         if command and command[0] not in AFTER_ID:
             yield from (whole + AFTER_ID[usual], command + whole[1:])
         prefixes = (whole[:size] for size in range(ID_END - 1, 0, -1))
         yield from itertools.takewhile(payload.__ne__, prefixes)
-        yield from shorter(payload) if len(payload) > ID_END else ()
+        if len(payload) > ID_END:
+            yield from shorter(payload)
         return
     yield bytes([usual]) + payload[1:ID_END] + AFTER_ID[usual]
     yield payload[:ID_END] + AFTER_ID[payload[0]]
@@ -101,7 +99,7 @@ def _simpler(payload: bytes, usual: int) -> Iterator[bytes]:
 
 
 def _needs(payload: bytes, usual: int) -> Iterator[str]:
-    if (number := _id_in(payload)) is None:
+    if (number := id_in(payload)) is None:
         is_other = payload and payload[0] not in AFTER_ID
         yield "a command without an ID" if is_other else "a truncated command"
         return

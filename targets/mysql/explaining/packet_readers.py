@@ -47,17 +47,20 @@ def assess(failed: FailedCase, parts: Parts) -> Assessment:
 def explain(failed: FailedCase, parts: Parts, shape: PacketReader) -> Explanation:
     """Return the calls for the simplest stream that fails like the check's."""
     writer = ReaderScripts(shape.reader, shape.sample)
-    if not isinstance(chunks := failed.attempt, list):
+    chunks = failed.attempt
+    if not isinstance(chunks, list):
         return Explanation(function=writer.function)
     failure = Failure(Stream.of(b"".join(chunks), parts.numberings), chunks, failed.error)
+    needs: tuple[str, ...] = ()
     if is_repeatable(failed.error):
         failure = streams.shrunk(failure, parts)
+        needs = tuple(_needs(failure))
     expected, script = _Finding(failure, parts, shape, writer).written()
     return Explanation(
         function=writer.function,
         summary=summary_of(failure.error),
         expected=expected,
-        needs=tuple(_needs(failure)) if is_repeatable(failed.error) else (),
+        needs=needs,
         script=script,
     )
 
@@ -84,8 +87,10 @@ def _needs(failure: Failure) -> Iterator[str]:
     for payload in {item.payload for item in stream.items} - {PLAIN}:
         if len(payload) > streams.SHORT_BYTES:
             yield "a long payload"
+        elif payload:
+            yield "a certain byte in the payload"
         else:
-            yield "a certain byte in the payload" if payload else "an empty payload"
+            yield "an empty payload"
 
 
 class _Finding:
@@ -100,7 +105,9 @@ class _Finding:
         self._writer = writer
         self._packets = failure.stream.packets
         self._data = b"".join(failure.chunks)
-        self._rule = failure.error.rule if isinstance(failure.error, Violation) else None
+        self._rule = None
+        if isinstance(failure.error, Violation):
+            self._rule = failure.error.rule
         self._is_bulky = len(self._data) > MOST_SEARCHED or len(self._packets) > sources.MOST_LINES
         self._may_reject = self._rule != ACCEPTS_VALID_INPUT.name and not reading.must_accept(
             self._packets, failure.stream.rest, parts
@@ -150,7 +157,9 @@ class _Finding:
         # The call that fails may be the one that meets the end of the stream.
         call = self._writer.code.values(chunks, count)
         longer = scripts.raising(self._writer.setting(), call, error, may_reject=True)
-        return longer if script.is_recorded else dataclasses.replace(script, test=longer.test)
+        if script.is_recorded:
+            return longer
+        return dataclasses.replace(script, test=longer.test)
 
     def _withholding(self, allowed: int) -> tuple[str, Script]:
         stream = self._failure.stream
@@ -180,30 +189,23 @@ class _Finding:
         with contextlib.suppress(Exception):  # that is the failure to explain
             found = self._shape.reader(chunks)
         owed = reading.owed_packets(self._packets, found, self._parts.features)
-        is_about_numbers = self._rule == rules.SEQUENCE_NUMBERS.name
-        place, items = self._numbers(owed) if is_about_numbers else self._payloads(owed)
-        expected = _described(owed)
-        if is_about_numbers:
+        if self._rule == rules.SEQUENCE_NUMBERS.name:
+            place, items = self._numbers(owed)
             expected = f"the sequence number {owed[-1].number} for the last packet"
+            view = "number_of"
+        else:
+            place, items = self._payloads(owed)
+            expected = _described(owed)
+            view = "payload_of"
         if self._is_bulky:
-            setting, call = self._built(len(owed))
-            listed = f"[{', '.join(items)}]"
-            shown = f"[len({place}) for value in {call} if value]"
-            if len(owed) > sources.MOST_LINES:
-                shown = f"{call}[-1]"
-                listed = f"[{items[0]}] * {len(items)}" if len(set(items)) == 1 else listed
-                if items == [str(n) for n in range(owed[0].number, owed[-1].number + 1)]:
-                    listed = f"list(range({owed[0].number}, {owed[-1].number + 1}))"
-            # Without `bool`, pytest would take minutes to print the difference.
-            assertion = f"bool([{place} for value in values] == {listed})"
-            return expected, scripts.asserting(
-                setting, {"values": call}, assertion, may_reject=self._may_reject, shown=[shown]
-            )
-        view = ""
-        if place != "value":
-            view = "number_of" if is_about_numbers else "payload_of"
+            return expected, self._returning_bulk(owed, place, items)
+        if place == "value":
+            view = ""
+        else:
             self._writer.definitions.append(f"def {view}(value):\n    return {place}")
-        used = len(self._data) if len(owed) == 1 and not self._failure.stream.rest else None
+        used = None
+        if len(owed) == 1 and not self._failure.stream.rest:
+            used = len(self._data)
         script = self._writer.returning(
             chunks, items, view=view, used=used, may_reject=self._may_reject
         )
@@ -218,6 +220,24 @@ class _Finding:
             steps = self._writer.code.session(chunks, early, len(owed))
             script = dataclasses.replace(script, session=[*map(Step, steps)])
         return expected, script
+
+    def _returning_bulk(self, owed: list[Packet], place: str, items: list[str]) -> Script:
+        """Return the script for a stream that is too long to quote."""
+        setting, call = self._built(len(owed))
+        listed = f"[{', '.join(items)}]"
+        shown = f"[len({place}) for value in {call} if value]"
+        if len(owed) > sources.MOST_LINES:
+            shown = f"{call}[-1]"
+            numbers = range(owed[0].number, owed[-1].number + 1)
+            if items == [*map(str, numbers)]:
+                listed = f"list(range({numbers.start}, {numbers.stop}))"
+            elif len(set(items)) == 1:
+                listed = f"[{items[0]}] * {len(items)}"
+        # Without `bool`, pytest would take minutes to print the difference.
+        assertion = f"bool([{place} for value in values] == {listed})"
+        return scripts.asserting(
+            setting, {"values": call}, assertion, may_reject=self._may_reject, shown=[shown]
+        )
 
     def _sample_values(self) -> Sequence[object]:
         sample = self._shape.sample
@@ -259,10 +279,12 @@ def _arrival(rest: bytes) -> str:
 
 
 def _described(owed: list[Packet]) -> str:
+    if not owed:
+        return "no packet"
     if len(owed) > FEW:
         return f"all {len(owed)} packets"
     sizes = " and ".join(f"{len(packet.payload):,}" for packet in owed)
     what = "the payload" if len(owed) == 1 else "the payloads"
     if all(len(packet.payload) <= MOST_QUOTED_BYTES for packet in owed):
         what += " " + " and ".join(literal(packet.payload) for packet in owed)
-    return f"{what}, with the declared length {sizes}" if owed else "no packet"
+    return f"{what}, with the declared length {sizes}"

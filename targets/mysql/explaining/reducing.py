@@ -58,17 +58,20 @@ def error_of(run: Callable[..., object], *arguments: object) -> Exception | None
 def is_alike(error: BaseException | None, other: BaseException) -> bool:
     """Return whether two errors break one rule, or have one class and come from one line."""
     if isinstance(error, Violation) and isinstance(other, Violation):
-        causes = error.__cause__, other.__cause__
-        return error.rule == other.rule and (causes[1] is None or is_alike(causes[0], causes[1]))
+        if error.rule != other.rule:
+            return False
+        return other.__cause__ is None or is_alike(error.__cause__, other.__cause__)
     return error is not None and type(error) is type(other) and _place(error) == _place(other)
 
 
 def _place(error: BaseException) -> object:
-    if isinstance(error, RecursionError):
+    if isinstance(error, RecursionError):  # the stack may run out at any line
         return None
     return [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)][-1:]
 
 
 def summary_of(error: BaseException) -> str:
     """Return the summary of a violation without the name of its check, and nothing otherwise."""
-    return error.summary.split(": ", 1)[-1] if isinstance(error, Violation) else ""
+    if not isinstance(error, Violation):
+        return ""
+    return error.summary.split(": ", 1)[-1]

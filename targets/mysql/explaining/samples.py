@@ -35,11 +35,14 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
         found = _of_id_parser(broken, spelling, setting)
     elif broken.shape.startswith("classify("):
         found = _of_classifier(broken, spelling, setting)
+    elif broken.trait:
+        return None
     else:
-        found = None if broken.trait else _of_reader(code, broken.shape, spelling)
+        found = _of_reader(code, broken.shape, spelling)
     if found is None:
         return None
-    return Explanation(function=spelling.function, expected=found[0], script=found[1])
+    expected, script = found
+    return Explanation(function=spelling.function, expected=expected, script=script)
 
 
 def _of_id_parser(
@@ -59,21 +62,22 @@ def _of_classifier(
     name, _, label = broken.shape.removesuffix(" for a read").partition(" -> ")
     if name not in STATEMENT_FORMS:
         return None
-    read, write = (spelling.call(literal(STATEMENT_FORMS[name](one[0]))) for one in (READS, WRITES))
+    read = spelling.call(literal(STATEMENT_FORMS[name](READS[0])))
+    write = spelling.call(literal(STATEMENT_FORMS[name](WRITES[0])))
     try:
         assertion = f"read == {literal(ast.literal_eval(label))} != write"
     except (SyntaxError, ValueError):
         if not re.fullmatch(r"\w+\.\w+", label):  # only a member of an enum is shown like that
             return None
-        assertion = f"read.name == {literal(label.partition('.')[2])} != write.name"
+        _, _, member = label.partition(".")
+        assertion = f"read.name == {literal(member)} != write.name"
     script = scripts.asserting(setting, {"read": read, "write": write}, assertion)
     return f"{label} for the read, and another label for the write", script
 
 
 def _of_reader(code: Code, shape: str, spelling: Spelling) -> tuple[str, Script] | None:
-    numbering = next(
-        (one for one in Numbering if one in code.contract.provides), Numbering.EXCHANGE
-    )
+    provided = (numbering for numbering in Numbering if numbering in code.contract.provides)
+    numbering = next(provided, Numbering.EXCHANGE)
     sample = sample_of(numbering)
     call = reader_samples.call_of(shape, spelling, sample)
     if call is None:

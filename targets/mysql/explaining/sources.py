@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources
@@ -17,6 +17,7 @@ MOST_DEPTH: Final = 4
 PACKET: Final = """\
 def packet(number, payload):
     return len(payload).to_bytes(3, "little") + bytes([number]) + payload"""
+_LEAST_REPEATS: Final = 64
 _PERIODS: Final = (1, 25)
 """The lengths of the patterns with which payloads are padded."""
 
@@ -32,14 +33,21 @@ def of_bytes(data: bytes) -> str:
     middle = len(data) // 2
     for period in _PERIODS:
         unit = data[middle : middle + period]
-        start = data.find(unit * 64)
-        count = (data.rfind(unit * 64) - start) // period + 64
+        start = data.find(unit * _LEAST_REPEATS)
+        count = (data.rfind(unit * _LEAST_REPEATS) - start) // period + _LEAST_REPEATS
         end = start + count * period
         if start >= 0 and data[start:end] == unit * count:
             head = [literal(data[:start])] if start else []
             tail = [literal(data[end:])] if data[end:] else []
             return " + ".join([*head, f"{literal(unit)} * {count}", *tail])
     return literal(data)
+
+
+def of_tuple(items: Sequence[str]) -> str:
+    """Return the expression for a tuple of these expressions."""
+    if len(items) == 1:
+        return f"({items[0]},)"
+    return f"({', '.join(items)})"
 
 
 def of_stream(name: str, stream: bytes, special: Mapping[bytes, str] | None = None) -> list[str]:
@@ -49,15 +57,16 @@ def of_stream(name: str, stream: bytes, special: Mapping[bytes, str] | None = No
     """
     packets, rest = framing.split(stream)
     first = packets[0].number if packets else 0
-    written = {one.payload: of_bytes(one.payload) for one in packets} | dict(special or {})
-    terms = [f"packet({one.number}, {written[one.payload]})" for one in packets]
+    written = {packet.payload: of_bytes(packet.payload) for packet in packets} | dict(special or {})
+    terms = [f"packet({packet.number}, {written[packet.payload]})" for packet in packets]
     if len(packets) > MOST_LINES:
         payload = packets[0].payload
         if packets == [(n % NUMBERS, payload) for n in range(first, first + len(packets))]:
             each = f"packet(n % {NUMBERS}, {written[payload]})"
             terms = [f'b"".join({each} for n in range({first}, {first + len(packets)}))']
         terms = [" + ".join(terms)]
-    terms += [of_bytes(rest)] if rest or not terms else []
+    if rest or not terms:
+        terms.append(of_bytes(rest))
     return [f"{name} {'+=' if index else '='} {term}" for index, term in enumerate(terms)]
 
 

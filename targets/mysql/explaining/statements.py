@@ -17,9 +17,9 @@ _VALID: Final = frozenset(plain for texts in catalog.STATEMENTS.values() for pla
 def entry_of(text: str) -> Statement | None:
     """Return the facts about a statement that is certainly valid, and otherwise None."""
     found = look_up(text)
-    if found is None:
+    if found is None or not _VALID.issuperset(found.plain.split("; ")):
         return None
-    return found if _VALID.issuperset(found.plain.split("; ")) else None
+    return found
 
 
 def shrunk(text: str, fails: Callable[[str], bool]) -> str:
@@ -36,10 +36,11 @@ def _simpler(text: str) -> Iterator[str]:
     yield from _without_clauses(text, found)
     if not found.forms:
         first = found.plain.split()[:1]
-        others = (one for one in catalog.STATEMENTS.get(found.kind, ()) if one.split()[:1] == first)
+        entries = catalog.STATEMENTS.get(found.kind, ())
+        others = (entry for entry in entries if entry.split()[:1] == first)
         # Without a table, a query is no convincing example of a lock.
-        others = (one for one in others if (" t" in one) == (" t" in text))
-        yield from sorted((one for one in others if _size(one) < _size(text)), key=_size)
+        others = (entry for entry in others if (" t" in entry) == (" t" in text))
+        yield from sorted((entry for entry in others if _size(entry) < _size(text)), key=_size)
 
 
 def _without_clauses(text: str, found: Statement) -> Iterator[str]:
@@ -94,10 +95,12 @@ def _simpler_tokens(token: Token, plain: Token) -> Iterator[Token]:
                 smaller += [" ", *piece]
             elif not piece.startswith(("/*!", "*/")):
                 smaller.append({"/": "/* c */", "-": "-- c\n", "#": "# c\n"}[piece[0]])
-                smaller += shorter(piece) if piece != smaller[-1] else ()
-            yield from (Token((*gap[:index], one, *gap[index + 1 :]), text) for one in smaller)
+                if piece != smaller[-1]:
+                    smaller += shorter(piece)
+            for other in smaller:
+                yield Token((*gap[:index], other, *gap[index + 1 :]), text)
     if text != plain.text and text[:1] in "'\"`":
-        yield from (Token(gap, text[0] + one + text[-1]) for one in shorter(text[1:-1]))
+        yield from (Token(gap, text[0] + content + text[-1]) for content in shorter(text[1:-1]))
 
 
 def _joined(tokens: Sequence[Token]) -> str:

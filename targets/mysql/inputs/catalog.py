@@ -1,6 +1,8 @@
 """The statements of the MySQL manual's chapter "SQL Statements", each with its kind.
 
 A lower-case letter stands for any name, `1` for any number, and `'x'` for any string.
+`tests/test_mysql_catalog.py` checks the kinds against a read-only MariaDB, except for syntax that
+only MySQL has.
 """
 
 from __future__ import annotations

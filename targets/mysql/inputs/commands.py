@@ -51,17 +51,25 @@ def _packet(draw: Draw) -> tuple[bytes, int]:
     """Generate a payload, and the index of its padding."""
     growth = 0
     if draw.chance(0.1):
-        growth = draw.integer(1, len(GROWTH) - 1 if draw.chance(0.03) else LARGE - 1)
+        may_be_large = draw.chance(0.03)
+        growth = draw.integer(1, len(GROWTH) - 1 if may_be_large else LARGE - 1)
     if draw.chance(0.5):
         return bytes([draw.choice((QUERY, QUERY, PREPARE))]) + statements.routed(draw), growth
     if draw.chance(0.3):
-        return draw.choice(REPLIES) if draw.chance(0.3) else draw.binary(0, 12), growth
+        if draw.chance(0.3):
+            return draw.choice(REPLIES), growth
+        return draw.binary(0, 12), growth
     command = draw.choice(tuple(AFTER_ID))
-    number = draw.choice(IDS).to_bytes(4, "little") if draw.chance(0.5) else draw.binary(4, 4)
-    payload = bytes([command]) + number + AFTER_ID[command]
+    payload = bytes([command]) + _statement_id(draw) + AFTER_ID[command]
     if draw.chance(0.3):
         payload = payload[: draw.integer(0, len(payload))]
     return payload, growth
+
+
+def _statement_id(draw: Draw) -> bytes:
+    if draw.chance(0.5):
+        return draw.choice(IDS).to_bytes(4, "little")
+    return draw.binary(4, 4)
 
 
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:

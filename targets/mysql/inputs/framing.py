@@ -17,10 +17,10 @@ EXECUTE: Final = 0x17
 CLOSE: Final = 0x19
 AFTER_ID: Final = {
     EXECUTE: b"\x00\x01\x00\x00\x00",
-    0x18: b"\x00\x00data",
+    0x18: b"\x00\x00data",  # COM_STMT_SEND_LONG_DATA
     CLOSE: b"",
-    0x1A: b"",
-    0x1C: b"\x01\x00\x00\x00",
+    0x1A: b"",  # COM_STMT_RESET
+    0x1C: b"\x01\x00\x00\x00",  # COM_STMT_FETCH
 }
 """The commands that begin with a statement ID, each with a valid rest of its payload."""
 WITHOUT_ID: Final = tuple(command for command in range(0x20) if command not in AFTER_ID)
@@ -49,7 +49,7 @@ class Numbering(enum.StrEnum):
     def after(self, previous: Packet | None) -> int:
         """Return the number of the next packet."""
         if previous is None:
-            return int(self is Numbering.REPLY)
+            return 1 if self is Numbering.REPLY else 0
         if self is Numbering.COMMANDS and len(previous.payload) < MAX_PAYLOAD:
             return 0
         return (previous.number + 1) % NUMBERS

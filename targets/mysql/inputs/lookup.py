@@ -81,7 +81,9 @@ def _placeholder(text: str) -> str:
         return text
     if text.isdigit():
         return "1"
-    return "t" if text.lower() in _NAMES or _NAME.fullmatch(text) else text.upper()
+    if text.lower() in _NAMES or _NAME.fullmatch(text):
+        return "t"
+    return text.upper()
 
 
 def _outline(tokens: Sequence[Token]) -> tuple[str, ...]:
@@ -137,7 +139,9 @@ def _complete(tokens: Sequence[Token]) -> Statement | None:
         if entry is None or not _fits(part, entry.tokens):
             return None
         for index, (token, plain) in enumerate(zip(part, entry.tokens, strict=True)):
-            forms.update(_gap_forms(token.gap, (" ",) if entries and not index else plain.gap))
+            follows_semicolon = bool(entries) and index == 0
+            plain_gap = (" ",) if follows_semicolon else plain.gap
+            forms.update(_gap_forms(token.gap, plain_gap))
             if token.text != plain.text:
                 forms.update(_token_forms(token.text))
         entries.append(entry)

@@ -63,7 +63,8 @@ _IN_PARTS: Final = (
 )  # fmt: skip
 """The bugs of the packet reader, the statement-ID parser and the classifier."""
 _OF_CLIENT: Final = "only a whole client decodes replies, writes packets and escapes values"
-FAULTS: Final = {
-    name: fault if name in _IN_PARTS else dataclasses.replace(fault, outside=_OF_CLIENT)
+FAULTS: Final = _ALL | {
+    name: dataclasses.replace(fault, outside=_OF_CLIENT)
     for name, fault in _ALL.items()
+    if name not in _IN_PARTS
 }

@@ -15,6 +15,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, QUERY, Numbering, Packet, messages
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait
 from fuzzfarm.targets.mysql.subjects.shapes import Classifier, IdParser, PacketReader
@@ -68,7 +69,7 @@ def _fits(values: Sequence[object]) -> bool:
         return False
     for value, payload in zip(values, (FIRST, SECOND), strict=True):
         texts = [item for item in scalars(value) if isinstance(item, bytes)]
-        if not any(payload[1:] in (text[1:], text, text[5:]) for text in texts):
+        if not any(payload[1:] in (text[1:], text, text[HEADER_BYTES + 1 :]) for text in texts):
             return False
     return True
 
@@ -116,14 +117,18 @@ def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> P
             sampler.code.note_rejection(chunks[0], reading.rejection)
         return reading
 
-    first, second = map(scalars, reader([sample.first + sample.second]).values)
-    earlier, later = (packet.number for packet in _packets(numbering))
-    has_numbers = earlier in first and later in second and earlier not in second
+    first_values, second_values = map(scalars, reader([sample.first + sample.second]).values)
+    first, second = _packets(numbering)
+    has_numbers = (
+        first.number in first_values
+        and second.number in second_values
+        and first.number not in second_values
+    )
     return Parts(
         read,
         has_numbers=sampler.owes(Trait.SEQUENCE_NUMBERS, is_observed=has_numbers),
         numberings=tuple(_numberings(sampler, reader)) or (numbering,),
-        shape=PacketReader(reader, sample, _packets(numbering)[1]),
+        shape=PacketReader(reader, sample, second),
     )
 
 
@@ -173,6 +178,7 @@ def _classifiers(sampler: Sampler) -> Fitting:
         reads = labels[: len(READS)]
         writes = labels[len(READS) :]
         read = max(reads, key=reads.count)
+        # A majority is enough, so that a classifier with one wrong answer is still recognized.
         if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
             shape = Classifier(sampler.code, form, READS[reads.index(read)])
             parts = Parts(label=label, read_label=read, shape=shape)

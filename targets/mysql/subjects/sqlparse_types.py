@@ -22,7 +22,9 @@ def sqlparse() -> Implementation:
 
     def label(text: str) -> str | None:
         # sqlparse knows no dialects, so it cannot answer for MySQL's own kinds of comments.
-        return None if "/*!" in text or "#" in text else classify(text.encode())
+        if "/*!" in text or "#" in text:
+            return None
+        return classify(text.encode())
 
     return Implementation(
         name="sqlparse",

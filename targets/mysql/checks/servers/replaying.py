@@ -152,6 +152,7 @@ class ReplayingServer:
         command = payload[0] if payload else 0
         if command in _SILENT:
             return
+        # Housekeeping, such as the initial SET NAMES or a ping, gets OK and uses up no reply.
         pinged = command == PING and self._dialog.options.command != "ping"
         if (
             not self._playing

@@ -38,7 +38,8 @@ class Recorder:
 
     def wanted(self) -> bytes:
         """Return the server's next bytes."""
-        self.exchanged.append((True, data := self._peer.wanted()))
+        data = self._peer.wanted()
+        self.exchanged.append((True, data))
         return data
 
     @property

@@ -81,7 +81,9 @@ def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]
     """Return the setting with the server's bytes, and the turns that read them."""
     options = dialog.options
     usual = connection_options(Options())
-    given = {key: one for key, one in connection_options(options).items() if usual.get(key) != one}
+    given = {
+        key: value for key, value in connection_options(options).items() if usual.get(key) != value
+    }
     server = ReplayingServer(dialog)
     recorder = Recorder(server)
     has_login = options.own_start or options.numbered or not dialog.packets
@@ -102,15 +104,14 @@ def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]
         setting = connections.before_login(
             recorder.replies, {"password": usual["password"], **given}
         )
-        turns = (
-            [_Turn([CONNECT, *turns[0].statements], turns[0].is_error), *turns[1:]]
-            if turns
-            else [_Turn([CONNECT])]
-        )
+        first, *later = turns or [_Turn([])]
+        turns = [_Turn([CONNECT, *first.statements], first.is_error), *later]
     else:
         setting = connections.after_login(sources.of_stream("replies", recorder.replies), given)
     if replies and options.command != "ping":
-        kind = f"pymysql.cursors.{_CURSORS[options.command]}" if options.command in _CURSORS else ""
+        kind = ""
+        if options.command in _CURSORS:
+            kind = f"pymysql.cursors.{_CURSORS[options.command]}"
         statements = (*setting.statements, f"cursor = connection.cursor({kind})")
         setting = dataclasses.replace(setting, statements=statements)
     return setting, turns
@@ -135,7 +136,10 @@ def _turns(reply: scan.Reply, options: Options) -> Iterator[_Turn]:
     start = 'cursor.execute("SELECT a FROM t")'
     if not reply.complete:
         yield _Turn([start, fetch, f"while cursor.nextset():\n    {fetch}"])
-    for result in reply.results[: 1 if options.command == "early" else None]:
+    results = reply.results
+    if options.command == "early":  # the application abandons the first result
+        results = results[:1]
+    for result in results:
         is_table = isinstance(result, scan.Table)
         failed = result.failed if isinstance(result, scan.Table) else result
         yield _Turn([start, fetch] if is_table else [start], isinstance(failed, scan.Failed))
@@ -153,9 +157,10 @@ def _rows(options: Options) -> str:
 
 def _tolerating_errors(turns: Sequence[_Turn]) -> Iterator[str]:
     for turn in turns:
-        yield from (
-            [suppressing(_OWN_ERRORS, *turn.statements)] if turn.is_error else turn.statements
-        )
+        if turn.is_error:
+            yield suppressing(_OWN_ERRORS, *turn.statements)
+        else:
+            yield from turn.statements
 
 
 def _until_error(setting: Setting, calls: list[str]) -> list[str]:
@@ -178,18 +183,18 @@ def _for_answer(
     setting = dataclasses.replace(setting, statements=(*setting.statements, *earlier))
     wanted = wrong.wanted
     if wanted.code is not None:
-        index, value = (1, wanted.text) if wrong.part == "error text" else (0, wanted.code)
+        is_text = wrong.part == "error text"
+        source = _source(wanted.text if is_text else wanted.code)
         test = ["try:", *indented(last), f"except {_OWN_ERRORS} as error:"]
-        test += [f"    assert error.args[{index}] == {_source(value)}", "else:"]
+        test += [f"    assert error.args[{1 if is_text else 0}] == {source}", "else:"]
         test += ['    pytest.fail("no error is raised")']
         shown = _until_error(setting, [*last]) or last
-        return f"the server's error with the {wrong.part[6:]} {_source(value)}", setting.script(
-            shown, test
-        )
+        part = wrong.part.removeprefix("error ")
+        return f"the server's error with the {part} {source}", setting.script(shown, test)
     field, call = _PARTS.get(wrong.part, ("rows", _rows(options)))
     value = getattr(wanted, field)
     if field == "rows":
-        last = [one for one in last if one != call]
+        last = [statement for statement in last if statement != call]
         value = [*(value or ())]
     calls = [*last, call]
     return _source(value), setting.script(calls, [*last, f"assert {call} == {_source(value)}"])
@@ -202,5 +207,7 @@ def _source(value: object) -> str:
     if isinstance(value, list):
         return f"[{', '.join(map(_source, value))}]"
     if isinstance(value, tuple):
-        return f"({', '.join(map(_source, value))}{',' * (len(value) == 1)})"
-    return sources.of_bytes(value) if isinstance(value, bytes) else literal(value)
+        return sources.of_tuple([*map(_source, value)])
+    if isinstance(value, bytes):
+        return sources.of_bytes(value)
+    return literal(value)

@@ -80,10 +80,13 @@ def explain(failed: FailedCase) -> Explanation:
                 lambda other: _COST_OF_LARGE if other.large else 1,
             )
         expected, script = dialog_scripts.written(dialog, subject, error)
-    is_login = dialog.options.own_start or dialog.options.numbered or not dialog.packets
+    function = "pymysql.cursors.Cursor.execute"
+    if dialog.options.own_start or dialog.options.numbered or not dialog.packets:
+        function = "pymysql.Connection.connect"
+    _, _, summary = summary_of(error).rpartition(": ")  # `needs` has the command
     return Explanation(
-        function="pymysql.Connection.connect" if is_login else "pymysql.cursors.Cursor.execute",
-        summary=summary_of(error).rpartition(": ")[2],  # without the command, which `needs` has
+        function=function,
+        summary=summary,
         expected=expected,
         needs=tuple(_needs(dialog, error, is_valid=_is_valid(dialog, subject))),
         script=script,
@@ -94,7 +97,9 @@ def _part(error: BaseException) -> str:
     """Return the wrong part of an answer, or else the key of a violation."""
     if not isinstance(error, Violation):
         return ""
-    return error.facts.part if isinstance(error.facts, WrongAnswer) else error.oracle
+    if isinstance(error.facts, WrongAnswer):
+        return error.facts.part
+    return error.oracle
 
 
 def _needs(dialog: Dialog, error: BaseException, *, is_valid: bool) -> Iterator[str]:

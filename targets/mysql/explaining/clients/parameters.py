@@ -7,7 +7,7 @@ import dataclasses
 import decimal
 import time
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
 from fuzzfarm.targets.mysql.checks import escape, rules
@@ -16,6 +16,7 @@ from fuzzfarm.targets.mysql.checks.escape import Misescaped
 from fuzzfarm.targets.mysql.checks.literals.expected import Wrong, encoded, kind_of, read_value
 from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer
 from fuzzfarm.targets.mysql.checks.servers import well_behaved
+from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.explaining.clients import connections
 from fuzzfarm.targets.mysql.explaining.reducing import is_alike, reduced, shorter
 from fuzzfarm.targets.mysql.inputs import escape_input
@@ -37,7 +38,8 @@ from fuzzfarm.targets.toolkit.scripts import Script, Setting
 _TEXTS: Final = (str, bytes, bytearray, dict, Thing, Whole, Real)
 """The values whose text an attacker may choose."""
 _SENT: Final = "[call.args[0][5:] for call in connection._sock.sendall.call_args_list]"
-_PLAIN: Final = {
+"""The expression for the statements that were sent, without their headers and command bytes."""
+_PLAIN: Final[dict[str, Any]] = {
     "call": ClientMethod.EXECUTE,
     "wording": 0,
     "named": False,
@@ -98,13 +100,16 @@ def explain(failed: FailedCase) -> Explanation:
 
 
 def _simpler(case: EscapeInput) -> Iterator[EscapeInput]:
-    yield from (dataclasses.replace(case, **{name: one}) for name, one in _PLAIN.items())  # type: ignore[arg-type]
+    for name, plain in _PLAIN.items():
+        yield dataclasses.replace(case, **{name: plain})
     rows = case.rows
     for index, row in enumerate(rows):
         if len(rows) > 1:
             yield dataclasses.replace(case, rows=rows[:index] + rows[index + 1 :])
         for at, value in enumerate(row):
-            others = ([()] if len(row) > 1 else []) + [(one,) for one in _smaller(value)]
+            others: list[tuple[object, ...]] = [(smaller,) for smaller in _smaller(value)]
+            if len(row) > 1:
+                others.insert(0, ())  # dropping the value simplifies most
             for other in others:
                 changed = (*row[:at], *other, *row[at + 1 :])
                 yield dataclasses.replace(case, rows=(*rows[:index], changed, *rows[index + 1 :]))
@@ -134,25 +139,33 @@ def _needs(case: EscapeInput) -> Iterator[str]:
     if case.call is ClientMethod.PROCEDURE:
         return  # its values are the procedure's name and incidental arguments
     for leaf in escape.leaves_of(case.rows):
-        is_unknown = isinstance(leaf, Thing | dict | Text | Whole | Real | Octets)
-        yield (
-            "a value of an unknown class" if is_unknown else f"a value of the type {kind_of(leaf)}"
-        )
+        if isinstance(leaf, Thing | dict | Text | Whole | Real | Octets):
+            yield "a value of an unknown class"
+        else:
+            yield f"a value of the type {kind_of(leaf)}"
 
 
 def _setting(case: EscapeInput) -> Setting:
-    status = 0 if case.backslash_escapes else well_behaved.NO_BACKSLASH_ESCAPES
-    count = 2 if case.call is ClientMethod.PROCEDURE else len(case.rows)
-    reply = literal(well_behaved.packet(1, well_behaved.ok(status)))
-    replies = f"replies = {reply}{f' * {count}' if count > 1 else ''}  # OK"
+    status = 0
+    remark = ""
+    if not case.backslash_escapes:
+        status = well_behaved.NO_BACKSLASH_ESCAPES
+        remark = "  # NO_BACKSLASH_ESCAPES"
+    count = len(case.rows)
+    if case.call is ClientMethod.PROCEDURE:
+        count = 2  # `callproc` sends a SET and a CALL
+    replies = literal(well_behaved.packet(1, well_behaved.ok(status)))
+    if count > 1:
+        replies += f" * {count}"
     options = {} if case.charset == CHARSETS[0] else {"charset": case.charset}
-    setting = connections.after_login([replies], options)
+    setting = connections.after_login([f"replies = {replies}  # OK"], options)
     statements = [
         *setting.statements,
-        f"connection.server_status = {status}{'  # NO_BACKSLASH_ESCAPES' if status else ''}",
+        f"connection.server_status = {status}{remark}",
         "cursor = connection.cursor()",
-        *([f"cursor.max_stmt_length = {escape.SHORT_BYTES}"] if case.short else []),
     ]
+    if case.short:
+        statements.append(f"cursor.max_stmt_length = {escape.SHORT_BYTES}")
     return Setting(setting.imports, statements, _CLASSES)
 
 
@@ -229,8 +242,11 @@ def _source(value: object) -> str:
     if isinstance(value, dict):
         return f"{{{', '.join(f'{_source(key)}: {_source(item)}' for key, item in value.items())}}}"
     if isinstance(value, tuple):
-        return f"({', '.join(map(_source, value))}{',' * (len(value) == 1)})"
-    if isinstance(value, list | set | frozenset):
-        items = f"[{', '.join(map(_source, value))}]"
-        return items if isinstance(value, list) else f"{type(value).__name__}({items})"
-    return f'Decimal("{value}")' if isinstance(value, decimal.Decimal) else literal(value)
+        return sources.of_tuple([*map(_source, value)])
+    if isinstance(value, list):
+        return f"[{', '.join(map(_source, value))}]"
+    if isinstance(value, set | frozenset):
+        return f"{type(value).__name__}({_source(list(value))})"
+    if isinstance(value, decimal.Decimal):
+        return f'Decimal("{value}")'
+    return literal(value)

@@ -30,8 +30,9 @@ def explain(failed: FailedCase) -> Explanation:
 
     def fails(other: bytes) -> bool:
         found = error_of(rogue.check, other, failed.subject)
-        is_same = isinstance(found, Violation) and found.oracle == violation.oracle
-        return is_same and isinstance(found, Violation) and found.facts == leaked
+        if not isinstance(found, Violation):
+            return False
+        return found.oracle == violation.oracle and found.facts == leaked
 
     data = reduced(failed.data, _simpler, fails)
     recorder = _recorded(data, failed.subject)
@@ -44,7 +45,8 @@ def explain(failed: FailedCase) -> Explanation:
         for path, name in files.items()
     }
     options: dict[str, object] = {"password": rogue.PASSWORD}
-    options |= {"local_infile": True} if hostile.read(data).local_infile else {}
+    if hostile.read(data).local_infile:
+        options["local_infile"] = True
     setting = connections.before_login(recorder.replies, options, special)
     calls = [*_calls(recorder)]
     if isinstance(leaked, str):
@@ -64,12 +66,16 @@ def explain(failed: FailedCase) -> Explanation:
             expected=f"the row {leaked!r}, or an error",
             script=setting.script([*start, query, "cursor.fetchall()"], [*start, fetch]),
         )
-    start = [f'(tmp_path / "secret").write_bytes({literal(leaked)})'] * (leaked == rogue.SECRET)
+    start = []
+    if leaked == rogue.SECRET:
+        start.append(f'(tmp_path / "secret").write_bytes({literal(leaked)})')
+    function = "pymysql.Connection.connect"
     if calls:
+        function = "pymysql.cursors.Cursor.execute"
         start += [CONNECT, "cursor = connection.cursor()"]
     steps = [*start, *(suppressing("Exception", call) for call in calls or [CONNECT])]
     return Explanation(
-        function="pymysql.cursors.Cursor.execute" if calls else "pymysql.Connection.connect",
+        function=function,
         expected=f"False, because the server must not receive {literal(leaked)}",
         needs=(_request(recorder, leaked),),
         script=setting.script(

@@ -24,9 +24,11 @@ def simpler(dialog: Dialog) -> Iterator[Dialog]:
     packets = dialog.packets
     if options.own_start or options.numbered:
         usual = dataclasses.replace(options, own_start=False, numbered=False)
-        plain = [dataclasses.replace(one, fourth=0) for one in packets]
+        plain = packets
+        if options.numbered:
+            plain = tuple(dataclasses.replace(packet, fourth=0) for packet in packets)
         for start in range(MOST_LOGIN_PACKETS + 1):
-            yield Dialog(usual, tuple((plain if options.numbered else packets)[start:]))
+            yield Dialog(usual, tuple(plain[start:]))
     for field in dataclasses.fields(Options):
         if field.name not in ("own_start", "numbered"):
             yield Dialog(
@@ -46,7 +48,8 @@ def _fewer(dialog: Dialog) -> Iterator[Sequence[InputPacket]]:
         if reply.complete:
             yield from _single_cells(packets, reply)
         for result in reply.results:
-            if isinstance(failed := getattr(result, "failed", result), scan.Failed):
+            failed = getattr(result, "failed", result)
+            if isinstance(failed, scan.Failed):
                 yield [InputPacket(well_behaved.error(_MESSAGE, failed.code))]
     for index, packet in enumerate(packets):
         yield packets[:index] + packets[index + 1 :]
