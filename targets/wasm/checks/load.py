@@ -32,7 +32,8 @@ from fuzzfarm.targets.wasm.reference.validator import Checked, validate
 
 MODEST_PAGES: Final = 16
 MODEST_ELEMENTS: Final = 1000
-"""The sizes of a memory and of a table above which a loader may have limits."""
+MODEST_LOCALS: Final = 100
+"""The sizes of a memory, a table and a function's locals above which a loader may have limits."""
 _COMPONENT_LAYER: Final = b"\1\0"
 """The end of the header of a component, which has versions of its own."""
 
@@ -64,10 +65,14 @@ def check(data: bytes, subject: ModuleLoader) -> None:
         _require_agreement(subject.proposed(data))
     flaw = broken_rule(data, expected, subject.declared)
     if flaw:
-        with rules.HEADER if broken_rule(data, expected, Features()) else rules.VALIDATES:
+        is_in_header = bool(broken_rule(data, expected, Features()))
+        with rules.HEADER if is_in_header else rules.VALIDATES:
             if is_accepted:
                 raise Violation(f"load: accepts an invalid module: {flaw}", facts=Rejects(flaw))
-    if subject.declared.rejects and (word := flaws().get(data, "")) in subject.declared.rejects:
+    if not subject.declared.rejects:
+        return
+    word = flaws().get(data, "")
+    if word in subject.declared.rejects:
         with rules.REJECTS.for_words([word]):
             if is_accepted:
                 raise Violation(
@@ -120,8 +125,10 @@ def is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     tables = valid.module.all_tables()
     sizes = [(memory, MODEST_PAGES) for memory in memories]
     sizes += [(table.limits, MODEST_ELEMENTS) for table in tables]
-    has_few_locals = all(sum(run[0] for run in body.locals) <= 100 for body in valid.module.bodies)
-    return has_few_locals and all((size.maximum or size.minimum) <= most for size, most in sizes)
+    local_counts = (sum(count for count, _ in body.locals) for body in valid.module.bodies)
+    if any(count > MODEST_LOCALS for count in local_counts):
+        return False
+    return all((size.maximum or size.minimum) <= most for size, most in sizes)
 
 
 def broken_rule(data: bytes, expected: Checked | str | None, declared: Features) -> str:
@@ -131,8 +138,9 @@ def broken_rule(data: bytes, expected: Checked | str | None, declared: Features)
     if declared.validates == NOTHING or (data[:4], data[6:8]) == (MAGIC, _COMPONENT_LAYER):
         return ""
     if not data.startswith(MAGIC):
-        # Some loaders also take the text format.
-        return "" if data.lstrip().startswith((b"(", b";;")) else "magic header not detected"
+        if data.lstrip().startswith((b"(", b";;")):  # some loaders also take the text format
+            return ""
+        return "magic header not detected"
     if not data.startswith(HEADER):
         return "unknown binary version"
     return _framing_error(data) if declared.validates == SECTIONS else ""

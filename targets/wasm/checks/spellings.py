@@ -47,10 +47,11 @@ def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
     if 0 < subject.declared.max_bytes < len(data):
         rules.SPELLINGS.excuse("too-large")
     elif not all(_accepts(subject, WITH_SECTION[id_]) for id_ in empty):
+        # A loader's policy may forbid a kind of section, whether or not that has entries.
         rules.SPELLINGS.excuse("forbidden-section")
     # Joining also removes the padding of sizes, which may have been the reason.
     elif joined(parts) == data or not _accepts(subject, joined(parts)):
-        same = joined(part for part in parts if part[0] not in empty)
+        same = joined((id_, content) for id_, content in parts if id_ not in empty)
         note("sent without empty sections", same)
         with rules.SPELLINGS:
             if _accepts(subject, same):
@@ -68,4 +69,4 @@ def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
     custom = (0, NOTE + bytes(len(data) % 200))
     middle = len(data) % (len(parts) + 1)
     yield CUSTOM, joined([*parts[:middle], custom, *parts[middle:]])
-    yield PADDED, joined(parts, 5)
+    yield PADDED, joined(parts, width=5)  # the longest valid encoding of a 32-bit size

@@ -40,7 +40,9 @@ def explain(failed: FailedCase, engine: Any) -> Explanation:
     found = None
     if isinstance(failed.error, Exception) and type(failed.error).__name__ != "Hang":
         check = _CHECKS[failed.check]
-        found = stories.smallest(lambda it: check(failed.data, it), engine, failed.facts)
+        found = stories.smallest(
+            lambda recorder: check(failed.data, recorder), engine, failed.facts
+        )
     if found is None:
         # The summary keeps failures apart for which nothing better is known.
         summaries = (failed.violation.summary,) if failed.violation else ()
@@ -75,7 +77,8 @@ def _needs(found: Difference, facts: object) -> tuple[str, ...]:
     if isinstance(facts, Unboxed):
         return wasmtime_calls.METHODS[facts.method], "null" if facts.is_null else "a value"
     of_code = needs.instructions(found.checked.module)
-    methods -= {"memory", "value", "table_size"} if of_code else set()  # they only show an effect
+    if of_code:
+        methods -= {"memory", "value", "table_size"}  # they only show the effect of that code
     named = sorted({wasmtime_calls.METHODS[method] for method in methods})
     return (*of_code, *named) or needs.of(found.story.data)
 

@@ -20,8 +20,10 @@ def _culprit(data: bytes) -> Section | None:
     sections = sections_of(data)
     flaw = _decoding_error(data)
     if flaw:
-        prefixes = ((one, data[: one.offset + len(one.data)]) for one in sections)
-        return next((one for one, prefix in prefixes if _decoding_error(prefix) == flaw), None)
+        for section in sections:
+            if _decoding_error(data[: section.offset + len(section.data)]) == flaw:
+                return section
+        return None
     # A section refers only to earlier ones, so the last whose removal helps has the flaw.
     of_functions = [section for section in sections if section.id in (FUNCTIONS, CODE)]
     for section in reversed(sections):

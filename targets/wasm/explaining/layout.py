@@ -33,8 +33,9 @@ class Section(NamedTuple):
 
     def __str__(self) -> str:
         """Return the name and the position, such as `the type section at offset 8`."""
-        name = f"{NAMES[self.id]} section" if self.id < len(NAMES) else f"section with ID {self.id}"
-        return f"the {name} at offset {self.offset}"
+        if self.id >= len(NAMES):
+            return f"the section with ID {self.id} at offset {self.offset}"
+        return f"the {NAMES[self.id]} section at offset {self.offset}"
 
 
 def sections_of(data: bytes) -> list[Section]:

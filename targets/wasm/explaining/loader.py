@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
@@ -20,16 +22,20 @@ from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.explaining import loader_contents, needs, verdicts
 from fuzzfarm.targets.wasm.explaining.loader_calls import LoaderCalls
 from fuzzfarm.targets.wasm.explaining.shrinking import plainest, shrunk
-from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION, joined
+from fuzzfarm.targets.wasm.inputs.assembly import SECTION_IDS, WITH_SECTION, joined
 from fuzzfarm.targets.wasm.reference.decoder import sections
 from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+
+_CUSTOM_ID: Final = SECTION_IDS["custom"]
 
 
 def explain(failed: FailedCase, loader: OwnLoader) -> Explanation:
     """Return the calls that show a failure."""
     calls = LoaderCalls(loader, Spelling.of(loader.code, failed.calls))
-    data = failed.attempt if isinstance(failed.attempt, bytes) else failed.data
+    data = failed.data
+    if isinstance(failed.attempt, bytes):
+        data = failed.attempt
     match failed.facts:
         case Exposes() as facts:
             return loader_contents.for_value(facts, calls)
@@ -67,14 +73,16 @@ def _for_valid(data: bytes, calls: LoaderCalls) -> Explanation:
     return _explanation(calls, verdicts.ACCEPTANCE, needs.of(data), script)
 
 
+def _is_added(id_: int, content: bytes, change: str) -> bool:
+    """Return whether a section is one that a change of spelling adds."""
+    if change == spellings.CUSTOM:
+        return id_ == _CUSTOM_ID and content.startswith(spellings.NOTE)
+    return change == spellings.EMPTY and id_ in WITH_SECTION and content == b"\0"
+
+
 def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
     def plain(data: bytes) -> bytes:
-        parts = sections(data)
-        if facts.change == spellings.CUSTOM:
-            parts = [one for one in parts if one[0] or not one[1].startswith(spellings.NOTE)]
-        elif facts.change == spellings.EMPTY:
-            parts = [one for one in parts if one[0] not in WITH_SECTION or one[1] != b"\0"]
-        return joined(parts)
+        return joined(part for part in sections(data) if not _is_added(*part, facts.change))
 
     def fails(data: bytes) -> bool:
         return (
@@ -85,8 +93,12 @@ def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
 
     data = facts.rejected
     if facts.change == spellings.CUSTOM:
-        parts = (one if one[0] else (0, spellings.NOTE) for one in sections(data))
-        data = empty_note if fails(empty_note := joined(parts)) else data
+        with_empty_notes = joined(
+            (id_, spellings.NOTE if id_ == _CUSTOM_ID else content)
+            for id_, content in sections(data)
+        )
+        if fails(with_empty_notes):
+            data = with_empty_notes
     data = shrunk(data, fails)
     script = calls.setting(plain=plain(data), module=data).script(
         [calls.call("plain"), calls.call("module")],
@@ -103,11 +115,12 @@ def _for_accident(data: bytes, error: BaseException, calls: LoaderCalls) -> Expl
     if same_failure.is_cheap(error) and not ends:
 
         def fails(smaller: bytes) -> bool:
-            is_sound = not is_valid or isinstance(verdict(smaller), Checked)
-            found = same_failure.error_of(lambda: calls.loader.load(smaller)) if is_sound else None
+            if is_valid and not isinstance(verdict(smaller), Checked):
+                return False
+            found = same_failure.error_of(lambda: calls.loader.load(smaller))
             return same_failure.is_same(found, error)
 
-        data = (plainest if is_valid else shrunk)(data, fails)
+        data = plainest(data, fails) if is_valid else shrunk(data, fails)
     setting = calls.setting(module=data)
     if isinstance(ends, Ends):
         count = f"len(list(itertools.islice({calls.lazy_call('module')}, {ends.most})))"
@@ -117,7 +130,7 @@ def _for_accident(data: bytes, error: BaseException, calls: LoaderCalls) -> Expl
         return _explanation(calls, "an iterator that ends", (), script)
     script = scripts.raising(setting, calls.call("module"), error, may_reject=True)
     flaw = verdict(data)
-    expected = (
-        verdicts.rejection_of(data, flaw) if isinstance(flaw, str) else "a result or a rejection"
-    )
+    expected = "a result or a rejection"
+    if isinstance(flaw, str):
+        expected = verdicts.rejection_of(data, flaw)
     return _explanation(calls, expected, needs.of(data), script)

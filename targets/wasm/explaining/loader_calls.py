@@ -64,29 +64,34 @@ class LoaderCalls:
         if self.loader.refusal is None:
             return "result is not False"
         flag = self._flag()
-        if self.loader.refusal[1]:
+        if self.loader.refusal.is_true:
             return f"not {flag}"
-        # A module without sections may have the length 0.
-        return f"{flag} not in (None, False)" if self._is_object(flag) else f"bool({flag})"
+        if self._is_object(flag):  # a module without sections may have the length 0
+            return f"{flag} not in (None, False)"
+        return f"bool({flag})"
 
     def rejection(self, accepted: object) -> str:
         """Return the condition under which `result` rejects the module that gave `accepted`."""
         if self.loader.refusal is None:
             return "not result" if accepted else "result is False"
         flag = self._flag()
-        if self.loader.refusal[1]:
+        if self.loader.refusal.is_true:
             return flag
-        return f"{flag} in (None, False)" if self._is_object(flag) else f"not {flag}"
+        if self._is_object(flag):
+            return f"{flag} in (None, False)"
+        return f"not {flag}"
 
     def _flag(self) -> str:
         """Return the expression for the part of `result` whose truth marks a rejection."""
         assert self.loader.refusal is not None, "the callers have checked that"
         sample = self.loader.first_result
-        position = self.loader.refusal[0] - 1
+        position = self.loader.refusal.position - 1  # the first flag is the result itself
         if isinstance(sample, Mapping):  # its keys count as parts too
             position //= 2
         fields = [field for field, _ in result_paths.fields(sample)]
-        return f"result{fields[position]}" if 0 <= position < len(fields) else "result"
+        if 0 <= position < len(fields):
+            return f"result{fields[position]}"
+        return "result"
 
     def _is_object(self, flag: str) -> bool:
         sample = self.loader.first_result

@@ -31,16 +31,17 @@ def for_value(facts: Exposes, calls: LoaderCalls) -> Explanation:
     if field := _field(case, value, relatives, calls):
         path, forms = field
         actual = path.replace(result_paths.RESULT, "result", 1)
-        wanted = f"== {literal(forms[0])}" if len(forms) == 1 else f"in {literal(tuple(forms))}"
+        wanted = _among(forms)
         shown = path.replace(result_paths.RESULT, call, 1)
         script = scripts.asserting(setting, {"result": call}, f"{actual} {wanted}", shown=[shown])
     else:
         results = {"values": f"values_in({call})"}
         script = scripts.asserting(setting, results, _occurs(facts), shown=[call])
     words = case.word.replace("-", " ")
-    plain = [one for one, _ in relatives if needs.of_value(one) != needs.of_value(value)]
+    need = needs.of_value(value)
     # If other values of the field are right, the cause is in reading this kind of value.
-    need = (plain and needs.of_value(value)) or words
+    if not need or all(needs.of_value(other) == need for other, _ in relatives):
+        need = words
     return Explanation(
         function=calls.spelling.function,
         summary=f"the result lacks a value of the module ({words})",
@@ -48,6 +49,13 @@ def for_value(facts: Exposes, calls: LoaderCalls) -> Explanation:
         needs=(need,),
         script=script,
     )
+
+
+def _among(forms: list[Value]) -> str:
+    """Return the comparison with the forms of a value, without its left side."""
+    if len(forms) == 1:
+        return f"== {literal(forms[0])}"
+    return f"in {literal(tuple(forms))}"
 
 
 def _as_name(value: Value) -> Value:
@@ -77,7 +85,7 @@ def _exposed_relatives(case: Planted, calls: LoaderCalls) -> Iterator[tuple[Valu
 def _likeness(first: bytes, second: bytes) -> int:
     """Count the positions at which two modules agree, from their beginnings and from their ends."""
     pairs = (*zip(first, second, strict=False), *zip(first[::-1], second[::-1], strict=False))
-    return sum(one == other for one, other in pairs)
+    return sum(left == right for left, right in pairs)
 
 
 def _field(
@@ -96,7 +104,7 @@ def _field(
         for path, found in result_paths.leaves(calls.loader.load(data)).items():
             # A field that has this value in both modules belongs to something else.
             if path in own and own[path] != found and found in _forms(other):
-                candidates[path] = [one for one in _forms(value) if type(one) is type(found)]
+                candidates[path] = [form for form in _forms(value) if type(form) is type(found)]
     # Several paths mean that the examples of this word plant their values in several fields.
     is_certain = len(candidates) == 1 and all(candidates.values())
     return candidates.popitem() if is_certain else None
@@ -122,8 +130,7 @@ def _occurs(facts: Exposes) -> str:
         if isinstance(name, str):
             test = f"one == {literal(value)} or {literal(name)} in str(one)"
         return f"{total}({test} for one in values){more}"
-    forms = forms_of(value)
-    listed = f"== {literal(value)}" if len(forms) == 1 else f"in {literal(tuple(forms))}"
+    listed = _among(forms_of(value))
     written = f're.findall(r"-?[\\w.]+", str(one)).count({literal(str(value))})'
     return f"{total}(one {listed} or {written} for one in values){more}"
 
@@ -135,9 +142,9 @@ def for_difference(facts: Distinguishes, calls: LoaderCalls) -> Explanation:
     has_equality = False
     with contextlib.suppress(Exception):  # a cycle in a result, or an `__eq__` that raises
         has_equality = bool(calls.loader.load(facts.case.data) == calls.loader.load(facts.other))
-    assertion = (
-        f"{first} != {second}" if has_equality else f"values_in({first}) != values_in({second})"
-    )
+    assertion = f"values_in({first}) != values_in({second})"
+    if has_equality:
+        assertion = f"{first} != {second}"
     setting = calls.setting(module=facts.case.data, other=facts.other)
     words = facts.case.word.replace("-", " ")
     return Explanation(

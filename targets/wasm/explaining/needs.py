@@ -25,6 +25,9 @@ _SUPPORTED_BY: Final = {
     "data": ("memory",),
 }
 """The sections that a module has only because another one refers to them."""
+_MOST_UNSIGNED_IN_BYTE: Final = 2**7 - 1
+_MOST_SIGNED_IN_BYTE: Final = 2**6 - 1
+"""The largest numbers that LEB128 encodes in one byte."""
 
 
 def of(data: bytes) -> tuple[str, ...]:
@@ -39,7 +42,7 @@ def of(data: bytes) -> tuple[str, ...]:
 
 def instructions(module: Module) -> tuple[str, ...]:
     """Return the instructions that do more than support others."""
-    names = {OPERATIONS[one[0]].name for body in module.bodies for one in body.code}
+    names = {OPERATIONS[opcode].name for body in module.bodies for opcode, *_ in body.code}
     unusual = (name for name in names if name not in _SUPPORTING and not name.endswith(".const"))
     return tuple(f"the instruction {name}" for name in sorted(unusual))
 
@@ -56,22 +59,20 @@ def _parts(data: bytes, module: Module) -> Iterator[str]:
         return
     names = {NAMES[section.id] for section in sections_of(data)}
     names -= {support for name in names for support in _SUPPORTED_BY.get(name, ())}
-    yield from (f"an imported {KINDS[one.kind]}" for one in module.imports)
+    yield from (f"an imported {KINDS[item.kind]}" for item in module.imports)
     yield from (f"the {name} section" for name in sorted(names - {"import"}))
 
 
 def of_value(value: Value) -> str:
     """Return what distinguishes a value from the plain ones of its kind, or ""."""
     if isinstance(value, bytes):
-        return (
-            "a long name or segment"
-            if len(value) > 127
-            else ""
-            if value.isascii()
-            else "bytes beyond ASCII"
-        )
-    if isinstance(value, int):
-        return (
-            "a negative number" if value < 0 else "a number of several bytes" if value > 63 else ""
-        )
+        if len(value) > _MOST_UNSIGNED_IN_BYTE:
+            return "a long name or segment"
+        if not value.isascii():
+            return "bytes beyond ASCII"
+    elif isinstance(value, int):
+        if value < 0:
+            return "a negative number"
+        if value > _MOST_SIGNED_IN_BYTE:
+            return "a number of several bytes"
     return ""

@@ -46,5 +46,6 @@ def script(found: Difference) -> scripts.Script | None:
 
 
 def _code(step: Step, checked: Checked) -> str:
-    arguments = map(engine_values.written, stories.types_of(step, checked)[0], step.arguments)
+    params, _ = stories.types_of(step, checked)
+    arguments = map(engine_values.written, params, step.arguments)
     return f"runtime.invocate(instance, {literal(step.name)}, [{', '.join(arguments)}])"

@@ -17,6 +17,8 @@ from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     Body,
+    Export,
+    Import,
     Instruction,
     Invalid,
     Module,
@@ -73,9 +75,9 @@ def plainest(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
 def _without_sections(data: bytes) -> Iterator[bytes]:
     sections = sections_of(data)
     yield without(data, sections)
-    yield from (without(data, [one for one in sections if one != kept]) for kept in sections)
+    yield from (without(data, [other for other in sections if other != kept]) for kept in sections)
     for section in reversed(sections):
-        together = [one for one in sections if one.id in (FUNCTIONS, CODE)]
+        together = [other for other in sections if other.id in (FUNCTIONS, CODE)]
         yield without(data, together if section.id == CODE else [section])
 
 
@@ -94,8 +96,9 @@ def _without_entries(data: bytes) -> Iterator[bytes]:
 def _smaller_modules(module: Module) -> Iterator[Module]:
     for name in _INDEPENDENT:
         for kept in _shorter(getattr(module, name)):
-            count = len(kept) if name == "data" and module.data_count else module.data_count
-            changes: dict[str, Any] = {name: kept, "data_count": count}
+            changes: dict[str, Any] = {name: kept}
+            if name == "data" and module.data_count:
+                changes["data_count"] = len(kept)
             yield dataclasses.replace(module, **changes)
     for index in range(len(module.bodies)):
         bodies = [*module.bodies[:index], _STUB, *module.bodies[index + 1 :]]
@@ -123,47 +126,64 @@ def _dropped(items: Sequence[T], index: int) -> list[T]:
     return [item for position, item in enumerate(items) if position != index]
 
 
+def _renumbered(used: int, dropped: int) -> int:
+    """Return the index that an entry has once the one at `dropped` is gone."""
+    return used - 1 if used > dropped else used
+
+
 def _without_type(module: Module, index: int) -> Module:
-    imports = [
-        dataclasses.replace(one, description=one.description - (one.description > index))
-        if one.kind == FUNCTION
-        else one
-        for one in module.imports
-    ]
-    functions = [used - (used > index) for used in module.functions]
+    def moved(item: Import) -> Import:
+        if item.kind != FUNCTION:
+            return item
+        return dataclasses.replace(item, description=_renumbered(item.description, index))
+
+    imports = [*map(moved, module.imports)]
+    functions = [_renumbered(used, index) for used in module.functions]
     types = _dropped(module.types, index)
     return dataclasses.replace(module, types=types, imports=imports, functions=functions)
+
+
+def _without_entry(module: Module, kind: int, index: int) -> Module:
+    """Return a module without a function or a global. The imported ones have the first indexes."""
+    imported = [position for position, item in enumerate(module.imports) if item.kind == kind]
+    if index < len(imported):
+        return dataclasses.replace(module, imports=_dropped(module.imports, imported[index]))
+    own = index - len(imported)
+    if kind == GLOBAL:
+        return dataclasses.replace(module, globals=_dropped(module.globals, own))
+    return dataclasses.replace(
+        module, functions=_dropped(module.functions, own), bodies=_dropped(module.bodies, own)
+    )
 
 
 def _without_index(module: Module, kind: int, index: int) -> Module:
     """Return a module without a function or a global, in which the later ones are renumbered."""
 
     def moved(instruction: Instruction) -> Instruction:
-        is_later = instruction[0] in _REFERRING[kind] and instruction[1] > index
-        return (instruction[0], instruction[1] - 1) if is_later else instruction
+        opcode, *immediates = instruction
+        if opcode not in _REFERRING[kind]:
+            return instruction
+        return opcode, _renumbered(immediates[0], index)
 
-    replace = dataclasses.replace
+    def moved_export(export: Export) -> Export:
+        if export.kind != kind:
+            return export
+        return dataclasses.replace(export, index=_renumbered(export.index, index))
+
+    module = _without_entry(module, kind, index)
     start = module.start
-    imports = [position for position, one in enumerate(module.imports) if one.kind == kind]
-    own = index - len(imports)
-    of_functions, of_globals = (own, -1) if kind == FUNCTION else (-1, own)
-    return replace(
+    if kind == FUNCTION and start is not None:
+        start = _renumbered(start, index)
+    return dataclasses.replace(
         module,
-        imports=_dropped(module.imports, imports[index] if own < 0 else -1),
-        functions=_dropped(module.functions, of_functions),
-        bodies=[
-            Body(body.locals, tuple(map(moved, body.code)))
-            for body in _dropped(module.bodies, of_functions)
+        bodies=[Body(body.locals, tuple(map(moved, body.code))) for body in module.bodies],
+        globals=[dataclasses.replace(item, init=moved(item.init)) for item in module.globals],
+        elements=[
+            dataclasses.replace(segment, items=tuple(map(moved, segment.items)))
+            for segment in module.elements
         ],
-        globals=[
-            replace(one, init=moved(one.init)) for one in _dropped(module.globals, of_globals)
-        ],
-        elements=[replace(one, items=tuple(map(moved, one.items))) for one in module.elements],
-        exports=[
-            replace(one, index=one.index - (one.kind == kind and one.index > index))
-            for one in module.exports
-        ],
-        start=start - 1 if kind == FUNCTION and start is not None and start > index else start,
+        exports=[*map(moved_export, module.exports)],
+        start=start,
     )
 
 

@@ -83,10 +83,12 @@ class _Recorder:
         return getattr(self._engine, name)
 
     def start(self, data: bytes, budget: Budget) -> Any:
-        self.started.append((Story(data, budget), []))
+        steps: list[Step] = []
+        self.started.append((Story(data, budget), steps))
         program = self._engine.start(data, budget)
-        is_failed = isinstance(program, CallOutcome)
-        return program if is_failed else _RecordingProgram(program, self.started[-1][1])
+        if isinstance(program, CallOutcome):  # the start has failed
+            return program
+        return _RecordingProgram(program, steps)
 
 
 class _RecordingProgram:
@@ -98,7 +100,9 @@ class _RecordingProgram:
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._program, name)
-        return functools.partial(self._record, name) if name in _METHODS else found
+        if name in _METHODS:
+            return functools.partial(self._record, name)
+        return found
 
     def _record(self, method: str, name: str, *arguments: Any) -> Any:
         self._steps.append(Step(method, name, tuple(arguments[0]) if method == CALL else arguments))
@@ -115,9 +119,10 @@ def smallest(run: Callable[[Any], None], engine: Any, facts: object) -> Differen
     with contextlib.suppress(Exception):  # this is the failure that is being explained
         run(recorder)
     unboxed = facts if isinstance(facts, Unboxed) else None
-    stories = [dataclasses.replace(one, steps=tuple(steps)) for one, steps in recorder.started]
+    stories = [dataclasses.replace(story, steps=tuple(steps)) for story, steps in recorder.started]
     # The search for a wrong instruction starts small modules, of which the last one has failed.
-    for story in (*stories[:0:-1][:MOST_PROGRAMS], *stories[:1]):
+    latest_first = stories[1:][::-1]
+    for story in (*latest_first[:MOST_PROGRAMS], *stories[:1]):
         if found := _difference(story, engine, unboxed):
             return _shrunk(found, engine, unboxed)
     return None
@@ -170,7 +175,9 @@ def _owed(story: Story, checked: Checked) -> Iterator[CallOutcome]:
         return ()
 
     yield Instance.outcome(start)
-    for step in story.steps if made else ():
+    if not made:
+        return
+    for step in story.steps:
         made[0].fuel = MAX_FUEL
         try:
             outcome = _perform(made[0], step)
@@ -191,7 +198,9 @@ def _perform(instance: Instance, step: Step) -> CallOutcome:
 def _apply(program: Any, step: Step) -> CallOutcome:
     arguments = (step.arguments,) if step.method == CALL else step.arguments
     result = getattr(program, step.method)(step.name, *arguments)
-    return result if isinstance(result, CallOutcome) else CallOutcome("values", (result,))
+    if isinstance(result, CallOutcome):
+        return result
+    return CallOutcome("values", (result,))
 
 
 def _actual(story: Story, engine: Any) -> Iterator[CallOutcome]:
@@ -228,16 +237,18 @@ def letters_of(step: Step, checked: Checked) -> str:
     """Return the types of a step's results, or "" if they are no values of WebAssembly."""
     if step.method not in (CALL, "get", "value", "element"):
         return ""
-    return types_of(step, checked)[1]
+    _, results = types_of(step, checked)
+    return results
 
 
 def types_of(step: Step, checked: Checked) -> tuple[str, str]:
     """Return the types that a step's export takes and gives. Those of a memory are empty."""
-    export = next(one for one in checked.module.exports if one.name == step.name)
+    export = next(export for export in checked.module.exports if export.name == step.name)
     context = checked.context
     if export.kind == FUNCTION:
         return context.functions[export.index].params, context.functions[export.index].results
     if export.kind in (GLOBAL, TABLE):
-        letter = (context.globals if export.kind == GLOBAL else context.tables)[export.index].type
+        entries = context.globals if export.kind == GLOBAL else context.tables
+        letter = entries[export.index].type
         return letter, letter
     return "", ""

@@ -52,6 +52,13 @@ _HOSTS: Final = {
     "keep": "lambda value: value",
 }
 """The functions of `interface.host_call`, for signed numbers."""
+_TYPE_FIELDS: Final = (
+    'tuple("".join(letters[str(one)] for one in row) for row in (kind.params, kind.results))',
+    "(letters[str(kind.element)], kind.limits.min, kind.limits.max)",
+    "(kind.limits.min, kind.limits.max)",
+    "(letters[str(kind.content)], kind.mutable)",
+)
+"""The expression that describes the type of a function, a table, a memory and a global."""
 _INSTANCE: Final = "wasmtime.Instance(store, wasmtime.Module(engine, module), {})"
 
 
@@ -126,22 +133,18 @@ def _code(step: Step, checked: Checked) -> str:
         arguments = [*map(engine_values.written, params, step.arguments)]
     elif step.method in ("set", "put", "fill"):
         arguments[-1] = engine_values.written(results, step.arguments[-1])
-    method = "" if step.method == CALL else f".{METHODS[step.method].partition('.')[2]}"
-    return f"exports[{literal(step.name)}]{method}({', '.join(['store', *arguments])})"
+    callee = f"exports[{literal(step.name)}]"
+    if step.method != CALL:
+        _class, _, method = METHODS[step.method].partition(".")
+        callee += f".{method}"
+    return f"{callee}({', '.join(['store', *arguments])})"
 
 
 def _description(step: Step, checked: Checked) -> str:
     """Return the expression for an export's type, in the format of `exports.described`."""
-    index, export = next(
-        one for one in enumerate(checked.module.exports) if one[1].name == step.name
-    )
+    index = [export.name for export in checked.module.exports].index(step.name)
     letters = literal({name: letter for letter, name in TYPE_NAMES.items()} | {"anyref": "x"})
-    fields = (
-        'tuple("".join(letters[str(one)] for one in row) for row in (kind.params, kind.results))',
-        "(letters[str(kind.element)], kind.limits.min, kind.limits.max)",
-        "(kind.limits.min, kind.limits.max)",
-        "(letters[str(kind.content)], kind.mutable)",
-    )[export.kind]
+    fields = _TYPE_FIELDS[checked.module.exports[index].kind]
     kind = f"wasmtime.Module(engine, module).exports[{index}].type"
     return f"(lambda kind, letters: {fields})({kind}, {letters})"
 
@@ -150,18 +153,18 @@ def _test(code: str, letters: str, owed: CallOutcome, actual: CallOutcome) -> li
     if BOXED in actual.values and owed.values != (None,):  # a box equals its content
         return [f"assert not isinstance({code}, wasmtime.Val)"]
     if owed.kind == "values":
-        if len(owed.values) > 1:
-            return [
-                f"result = {code}",
-                f"assert {engine_values.conditions('result', letters, owed.values)}",
-            ]
+        if not owed.values:
+            return [code]
+        if len(owed.values) == 1:
+            return [f"assert {engine_values.condition(code, letters, *owed.values)}"]
         return [
-            f"assert {engine_values.condition(code, letters, *owed.values)}"
-            if owed.values
-            else code
+            f"result = {code}",
+            f"assert {engine_values.conditions('result', letters, owed.values)}",
         ]
-    if owed == REFUSED or owed.kind == FAILED:
-        errors = "LookupError" if owed.kind == FAILED else "(wasmtime.WasmtimeError, IndexError)"
+    if owed.kind == FAILED:  # the host function `log` has raised it
+        return ["with pytest.raises(LookupError):", *scripts.indented([code])]
+    if owed == REFUSED:
+        errors = "(wasmtime.WasmtimeError, IndexError)"
         return [f"with pytest.raises({errors}):", *scripts.indented([code])]
     if not actual.trapped:
         return ["with pytest.raises(wasmtime.Trap):", *scripts.indented([code])]

@@ -1,4 +1,8 @@
-"""The modules that go through the cases of the specification one by one."""
+"""The modules that go through the cases of the specification one by one.
+
+The check looks up the answers of `flawed.py` and `planted.py` by the input. Editing an example
+therefore keeps its stored crashes from replaying.
+"""
 
 from __future__ import annotations
 

@@ -41,8 +41,10 @@ def programs() -> Iterator[tuple[str, bytes, tuple[str, ...]]]:
 
 def _encoded(operation: Operation) -> bytes:
     prefix, number = divmod(operation.code, 1 << 16)
-    head = bytes([prefix]) + unsigned(number) if prefix else bytes([number])
-    return head + _IMMEDIATES.get(operation.immediate, b"\0")
+    immediates = _IMMEDIATES.get(operation.immediate, b"\0")
+    if prefix:
+        return bytes([prefix]) + unsigned(number) + immediates
+    return bytes([number]) + immediates
 
 
 def _needed_by(operation: Operation) -> dict[str, Section]:

@@ -136,14 +136,24 @@ def _constants() -> Iterator[Planted]:
     yield from place("code", lambda _type, code: program(code + DROP))
 
 
+# The bits of an element segment's form. In an inactive segment, the second means "declarative".
+_INACTIVE: Final = 1
+_TABLE_INDEX: Final = 2
+_EXPRESSIONS: Final = 4
+
+
 def _element(form: int, offset: int = 0, function: int = 0) -> bytes:
     segment = bytes([form])
-    if not form & 1:
-        segment += (b"\0" if form & 2 else b"") + b"\x41" + signed(offset) + END
-    if form & 3:
-        segment += b"\x70" if form & 4 else b"\0"
-    item = b"\xd2" + unsigned(function) + END if form & 4 else unsigned(function)
-    return with_element(segment + vector([item]), _room(function))
+    if not form & _INACTIVE:
+        if form & _TABLE_INDEX:
+            segment += b"\0"
+        segment += b"\x41" + signed(offset) + END
+    if form & (_INACTIVE | _TABLE_INDEX):
+        segment += b"\x70" if form & _EXPRESSIONS else b"\0"
+    item = unsigned(function)
+    if form & _EXPRESSIONS:
+        item = b"\xd2" + item + END
+    return with_element(segment + vector([item]), _entries_for(function))
 
 
 def _data(start: bytes, offset: int) -> bytes:
@@ -156,12 +166,12 @@ def _segments() -> Iterator[Planted]:
     yield from _numbers("elements", _OFFSETS, functools.partial(_element, 0))
     yield from _numbers("elements", _INDICES, functools.partial(_element, 0, 0))
     for form in range(1, 8):
-        word = "element-expressions" if form & 4 else "bulk-elements"
+        word = "element-expressions" if form & _EXPRESSIONS else "bulk-elements"
         yield from _numbers(word, (5,), functools.partial(_element, form, 0))
-        if not form & 1:
+        if not form & _INACTIVE:
             yield from _numbers("bulk-elements", (53,), functools.partial(_element, form))
     for form in range(8):
-        mode = ("active", "passive", "active", "decl")[form & 3]
+        mode = ("active", "passive", "active", "decl")[form & (_INACTIVE | _TABLE_INDEX)]
         yield Planted("mode-names", _element(form), (mode,))
     for start, mode in (
         (b"\0" + OFFSET, "active"),
@@ -174,14 +184,14 @@ def _segments() -> Iterator[Planted]:
         yield from _variants("element-modes", map(_element, forms))
 
 
-def _room(index: int) -> int:
+def _entries_for(index: int) -> int:
     """Return a number of entries with which an index and its neighbor are both valid."""
     return (index | 1) + 1
 
 
 def _indexed(index: int) -> Iterator[tuple[str, bytes]]:
     field = unsigned(index)
-    count = _room(index)
+    count = _entries_for(index)
     types = [VOID] * count
     tables = [TABLE] * count
     functions = functools.partial(program, b"", b"\0", count)

@@ -7,7 +7,7 @@ import functools
 import io
 import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
@@ -35,6 +35,13 @@ _ITEMS_PER_BYTE: Final = 10
 _NO_MODULE: Final = b"\xff is no module"
 
 
+class Mark(NamedTuple):
+    """The item of `_flags`, and its value, by which a result rejects a module."""
+
+    position: int
+    is_true: bool
+
+
 class OwnLoader:
     """The user's function as a `ModuleLoader`."""
 
@@ -44,8 +51,8 @@ class OwnLoader:
         self.declared = code.features(Features)
         self.code = code
         self.wrap = wrap
-        self.refusal: tuple[int, bool] | None = None
-        """The item of `_flags` that marks a rejection, if the loader does not raise an error."""
+        self.refusal: Mark | None = None
+        """The mark of a rejection, if the loader does not raise an error."""
         self.first_result: object = None
         self.returns_iterator = False
 
@@ -105,8 +112,9 @@ class OwnLoader:
         found: list[Content | None] = []
         for data in modules:
             try:
-                results.append(self.load(data))
-                found.append(content_of(results[-1]) if self.is_acceptance(results[-1]) else None)
+                result = self.load(data)
+                results.append(result)
+                found.append(content_of(result) if self.is_acceptance(result) else None)
             except Exception:  # a crash is reported when that module is the input
                 found.append(None)
         return found
@@ -136,7 +144,7 @@ def _flags(result: object) -> list[bool]:
     return [type(value).__module__ != "builtins" or bool(value) for value in values]
 
 
-def _mark_of_rejection(refused: object, accepted: list[object]) -> tuple[int, bool] | None:
+def _mark_of_rejection(refused: object, accepted: list[object]) -> Mark | None:
     """Return the first flag in which the result for an invalid module differs from the samples'.
 
     A flag on which the samples disagree is the last resort, because it may describe their content.
@@ -145,7 +153,7 @@ def _mark_of_rejection(refused: object, accepted: list[object]) -> tuple[int, bo
         for mark in enumerate(_flags(refused)):
             differences = [mark not in enumerate(_flags(result)) for result in accepted]
             if differences and quantifier(differences):
-                return mark
+                return Mark(*mark)
     return None
 
 

@@ -55,8 +55,10 @@ def _words(loader: OwnLoader) -> Iterator[Trial]:
     for (key, word), modules in sorted(examples.items()):
         if word in getattr(loader.declared, key):
             continue
+        usable = modules
         # Most loaders lack dozens of words, and a line for each would bury the other verdicts.
-        usable = _passing(loader, key, word, modules) if time.process_time() < end_s else modules
+        if time.process_time() < end_s:
+            usable = _passing(loader, key, word, modules)
         if len(usable) >= ENOUGH_INPUTS:
             yield Trial(key, [word], _CHECKS, usable, cost=ONLY_INPUTS)
 
