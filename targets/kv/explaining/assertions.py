@@ -48,7 +48,8 @@ def of(
             is_checked = "set" in shape.reporting
             return Demand("a write that succeeds", [f"assert {call}" if is_checked else call])
         case "ttl":
-            unit = Unit.TIMEDELTA if isinstance(result, datetime.timedelta) else shape.units[name]
+            is_timedelta = isinstance(result, datetime.timedelta)
+            unit = Unit.TIMEDELTA if is_timedelta else shape.units[name]
             return _time_left(unit, call, correct, missing_raises=missing_raises)
         case "incr":
             return _total(call, correct)
@@ -122,13 +123,16 @@ def _listing(shape: Shape, call: str, name: str, bounds: Bounds, result: Any) ->
             return shape.key(item)
         if name == "values":
             return _returned(shape, [item])[0]
-        return shape.key(item[0]), _returned(shape, [item[1]])[0]
+        key, value = item
+        return shape.key(key), _returned(shape, [value])[0]
 
-    for item, count in bounds.required.items():
+    if bounds.required:
+        item, count = next(iter(bounds.required.items()))  # one missing element shows the bug
         wanted = literal(element(item))
-        check = f"{wanted} in {call}" if count == 1 else f"{call}.count({wanted}) >= {count}"
-        times = "" if count == 1 else f" {count} times"
-        return Demand(f"a result with {_shown(element(item))}{times}", [f"assert {check}"])
+        words = f"a result with {_shown(element(item))}"
+        if count == 1:
+            return Demand(words, [f"assert {wanted} in {call}"])
+        return Demand(f"{words} {count} times", [f"assert {call}.count({wanted}) >= {count}"])
     if name != "length" and bounds.least <= len(result) <= bounds.most:
         allowed = literal(
             [element(item) for item, count in bounds.allowed.items() for _ in range(count)]
@@ -157,7 +161,7 @@ def _or_none(name: str, call: str) -> list[str]:
 
 
 def _total(call: str, correct: Sequence[object]) -> Demand:
-    totals = [*dict.fromkeys(None if it is REJECTED else it for it in correct)]
+    totals = [*dict.fromkeys(None if answer is REJECTED else answer for answer in correct)]
     words = " or ".join("an error" if total is None else str(total) for total in totals)
     if None not in totals:
         return Demand(words, [f"assert int({call}) {_among(totals)}"])
@@ -169,17 +173,18 @@ def _time_left(
     unit: Unit, call: str, correct: Sequence[About | None], *, missing_raises: bool
 ) -> Demand:
     scale = 1000 if unit is Unit.MILLISECONDS else 1
-    times = [it for it in correct if it is not None]
-    words = [f"about {it.seconds:g} s" for it in times]
+    times = [left for left in correct if left is not None]
+    words = [f"about {left.seconds:g} s" for left in times]
     conditions = [
-        f"left == pytest.approx({it.seconds * scale:g}, abs={(it.precision + 1e-3) * scale:g})"
-        for it in times
+        f"left == pytest.approx({left.seconds * scale:g}, abs={left.tolerance_s * scale:g})"
+        for left in times
     ]
     may_be_missing = None in correct  # that includes a time which may be rounded down to nothing
     if may_be_missing:
         words.append("no time to live")
         conditions.append("not 0 < (left or 0) < math.inf")
-    lines = _or_none("left", call) if may_be_missing and missing_raises else [f"left = {call}"]
+    may_raise = may_be_missing and missing_raises
+    lines = _or_none("left", call) if may_raise else [f"left = {call}"]
     if unit is Unit.TIMEDELTA:
         lines.append(
             "left = left.total_seconds() if isinstance(left, datetime.timedelta) else left"

@@ -59,21 +59,28 @@ def explain(failed: FailedCase) -> Explanation | None:
     if log.subject is not subject and not fails_alike(subject, log.operations, error):
         assert isinstance(log.subject, OwnStore), "it is a variant of the subject"
         subject = log.subject
+    needs: tuple[str, ...] = ()
     if can_replay(error):
         story, error = reduced(subject, log.operations, error)
+        needs = tuple(_needs([*unfolded(story)], error))
     else:
-        *earlier, last = log.operations
-        useful = itertools.dropwhile(lambda it: it.name == "delete", earlier)  # the store is new
-        story = folded([*(it for it in useful if it != Operation("wait", (0,))), last])
+        story = folded(_without_idle(log.operations))
     expected, script = Writer(subject, story, error).write()
     return Explanation(
         function=function,
         summary=error.summary if isinstance(error, Violation) else "",
         expected=expected,
-        needs=tuple(_needs([*unfolded(story)], error)) if can_replay(error) else (),
+        needs=needs,
         script=script,
         replay=functools.partial(observing.replay, subject, [*unfolded(story)]),
     )
+
+
+def _without_idle(operations: Sequence[Operation]) -> list[Operation]:
+    """Leave out the deletions from a new store and the empty waits, which needs no replay."""
+    *earlier, last = operations
+    useful = itertools.dropwhile(lambda operation: operation.name == "delete", earlier)
+    return [*(operation for operation in useful if operation != Operation("wait", (0,))), last]
 
 
 def _needs(operations: Sequence[Operation], error: BaseException) -> Iterator[str]:

@@ -13,6 +13,7 @@ from fuzzfarm.targets.kv.interface import Pairs
 NUMBERED: Final = "k%d"
 """The key of a loop's operation that has the number of the round."""
 _LONGEST_BODY: Final = 3
+"""The longest round of the step `repeat`: a write, a wait and a read."""
 _FEWEST_ROUNDS: Final = 3
 
 
@@ -96,7 +97,8 @@ def folded(operations: Sequence[Operation]) -> list[Loop]:
     start = 0
     while start < len(earlier):
         loops = (_extended(loop, earlier, start) for loop in _beginnings(earlier, start))
-        loop = next((it for it in loops if it.rounds >= _FEWEST_ROUNDS), Loop((earlier[start],)))
+        worth_folding = (loop for loop in loops if loop.rounds >= _FEWEST_ROUNDS)
+        loop = next(worth_folding, Loop((earlier[start],)))
         story.append(loop)
         start += loop.rounds * len(loop.body)
     return [*story, *(Loop((last,)) for last in operations[-1:])]

@@ -25,4 +25,6 @@ class _Scripting(StoreScript):
     def script(
         self, steps: Sequence[Step], last: Step, check: Sequence[str], line: SourceLine | None
     ) -> Script | None:
-        return self.story(steps, last, check, line=line).script() if self.is_possible else None
+        if not self.is_possible:
+            return None
+        return self.story(steps, last, check, line=line).script()

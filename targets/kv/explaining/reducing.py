@@ -42,11 +42,13 @@ def reduced(
         played, raised = _played(subject, [*unfolded(candidate)])
         if raised is None or not same_failure.is_same(raised, error):
             return None
-        errors[tuple(found := folded(played))] = raised
+        found = folded(played)
+        errors[tuple(found)] = raised
         return found
 
     forget(subject, operations)
-    story = Reduction(story, replay, _cost, MOST_OPERATIONS).run(lambda it: _variants(subject, it))
+    reduction = Reduction(story, replay, _cost, MOST_OPERATIONS)
+    story = reduction.run(lambda current: _variants(subject, current))
     return story, errors[tuple(story)]
 
 
@@ -98,17 +100,24 @@ def forget(subject: Implementation, operations: Sequence[Operation]) -> None:
 def _variants(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]]:
     yield from _ending_with_get(subject, story)
     yield from _with_fewer_keys(story)
-    for index, (loop, following) in enumerate(itertools.pairwise(story)):
-        if loop.rounds == following.rounds == 1:
-            one, other = *loop.body, *following.body
-            if one.name == other.name == "wait":
-                both = Loop.of("wait", one.arguments[0] + other.arguments[0])
-                yield [*story[:index], both, *story[index + 2 :]]
-            elif one.name == "wait" and index + 2 < len(story):
-                yield [*story[:index], following, loop, *story[index + 2 :]]
+    yield from _with_later_waits(story)
     for index, loop in enumerate(story):
         for simpler in _simpler_loops(subject, loop):
             yield replaced(story, index, simpler)
+
+
+def _with_later_waits(story: list[Loop]) -> Iterator[list[Loop]]:
+    """Yield stories in which a wait merges with the next one, or moves towards it."""
+    for index, (loop, following) in enumerate(itertools.pairwise(story)):
+        if loop.rounds != 1 or following.rounds != 1:
+            continue
+        first, second = (*loop.body, *following.body)
+        before = story[:index]
+        after = story[index + 2 :]
+        if first.name == second.name == "wait":
+            yield [*before, Loop.of("wait", first.arguments[0] + second.arguments[0]), *after]
+        elif first.name == "wait" and after:  # the failing call has to stay last
+            yield [*before, following, loop, *after]
 
 
 def _ending_with_get(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]]:
@@ -128,7 +137,8 @@ def _waits(subject: Implementation) -> list[float]:
     durations = [*filter(None, (*SECONDS, subject.features.lifetime))]
     found = {seconds + late * margin_s for seconds in durations for late in (-1, 0, 1)}
     exact = (_PLAIN_SECONDS, subject.features.lifetime)
-    return sorted((it for it in found if it > 0), key=lambda it: (it in exact, it))
+    waits = (wait_s for wait_s in found if wait_s > 0)
+    return sorted(waits, key=lambda wait_s: (wait_s in exact, wait_s))
 
 
 def _with_fewer_keys(story: list[Loop]) -> Iterator[list[Loop]]:
@@ -156,7 +166,7 @@ def _simpler_loops(subject: Implementation, loop: Loop) -> Iterator[Loop]:
 def _simpler_operations(subject: Implementation, operation: Operation) -> Iterator[Operation]:
     match operation:
         case ("wait", (seconds,)):
-            for plain_s in itertools.takewhile(lambda it: it != seconds, _waits(subject)):
+            for plain_s in itertools.takewhile(lambda wait_s: wait_s != seconds, _waits(subject)):
                 yield Operation("wait", (plain_s,))
         case ("set" | "add", _):
             yield from _simpler_writes(operation)

@@ -16,7 +16,7 @@ from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of
 from fuzzfarm.targets.kv.explaining.observing import Observation
 from fuzzfarm.targets.kv.interface import LISTINGS
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
-from fuzzfarm.targets.toolkit.calls import Ending
+from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Step, indented
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
@@ -82,6 +82,7 @@ class StoreScript:
     ) -> Story:
         """Return the story that makes the store, and goes on with these steps."""
         is_deadlock = line is not None and line.part is Part.WAITS
+        needs_closing = not (self._ends_closed or is_deadlock)
         return Story(
             imports=[
                 *self._spelling.imports,
@@ -92,7 +93,7 @@ class StoreScript:
             clock=self.clock,
             variables=self.variables,
             opening=self.creation(),
-            closing=[] if self._ends_closed or is_deadlock else self.closing(),
+            closing=self.closing() if needs_closing else [],
             steps=steps,
             last=last,
             check=check,
@@ -122,8 +123,10 @@ class StoreScript:
 
     def creation(self) -> list[Step]:
         """Return the steps that make and open the first store."""
-        before = ['folder = tmp_path / "store"', "folder.mkdir()"] if self._copies_folder else []
-        return [*map(Step, (*before, *self._opening()))]
+        lines = self._opening()
+        if self._copies_folder:
+            lines = ['folder = tmp_path / "store"', "folder.mkdir()", *lines]
+        return [*map(Step, lines)]
 
     def _opening(self) -> list[str]:
         def spelled(value: object) -> str:
@@ -164,9 +167,7 @@ class StoreScript:
             start += size * loop.rounds
             steps: list[Step] = []
             for index, operation in enumerate(loop.body):
-                rounds = [calls[-1] for calls in made[index::size] if calls]
-                raised = [call for call in rounds if call.ending is not Ending.RESULT]
-                call = None if operation.name in REOPENINGS else next(iter(raised or rounds), None)
+                call = _shown_call(operation, made[index::size])
                 steps += (story_scripts.earlier_step(line, call) for line in self.lines(operation))
             if loop.rounds == 1:
                 yield from steps
@@ -183,7 +184,9 @@ class StoreScript:
             return self.closing()
         if operation.name not in REOPENINGS:
             return [self.call(operation)]
-        lines = [self.call(Operation("commit"))] if "commit" in self._shape.methods else []
+        lines = []
+        if "commit" in self._shape.methods:
+            lines.append(self.call(Operation("commit")))
         if operation.name == "reopen_unclosed":
             lines.append(_COPY)
         return [*lines, *self.closing(), *self._opening()]
@@ -202,13 +205,15 @@ class StoreScript:
         """Return the expression for a key."""
         if key != NUMBERED:
             return literal(self._shape.key(key))
-        return 'b"k%d" % number' if self._shape.key_type is bytes else 'f"k{number}"'
+        if self._shape.key_type is bytes:
+            return 'b"k%d" % number'
+        return 'f"k{number}"'
 
     def call(self, operation: Operation, key: str = "") -> str:
         """Return the call for an operation. `key` is an expression to take the place of its key."""
         name = operation.name
         method = self._shape.methods[operation.name]
-        bound = self._shape.bind(print, name, *operation.arguments)
+        bound = self._shape.bind(print, name, *operation.arguments)  # only to get the arguments
         arguments = [*map(literal, bound.args)]
         if key or operation.arguments[:1] == (NUMBERED,):
             arguments[0] = key or self.key(NUMBERED)
@@ -219,7 +224,9 @@ class StoreScript:
             call = self._awaited(method, f"store.{method}({', '.join(arguments)})")
         if self._seen.is_iterated_asynchronously(method):
             return f"[item async for item in {call}]"
-        return f"list({call})" if name in LISTINGS or self._is_read_later(method) else call
+        if name in LISTINGS or self._is_read_later(method):
+            return f"list({call})"
+        return call
 
     def _is_read_later(self, method: str) -> bool:
         """Return whether a batch of reads returns an iterator."""
@@ -234,4 +241,15 @@ class StoreScript:
 
 def numbers(first: int, count: int) -> str:
     """Return the expression for some consecutive numbers."""
-    return f"range({first}, {first + count})" if first else f"range({count})"
+    if first == 0:
+        return f"range({count})"
+    return f"range({first}, {first + count})"
+
+
+def _shown_call(operation: Operation, rounds: Sequence[Sequence[Call]]) -> Call | None:
+    """Return the call that stands for all rounds of an operation: one that raised, or the first."""
+    if operation.name in REOPENINGS:
+        return None
+    last_calls = [calls[-1] for calls in rounds if calls]
+    raised = [call for call in last_calls if call.ending is not Ending.RESULT]
+    return next(iter(raised or last_calls), None)

@@ -29,7 +29,9 @@ class Writer:
         self._story = story
         self._error = error
         self._operations = [*unfolded(story)]
-        self._seen = observe(subject, self._operations[: None if can_replay(error) else -1])
+        # A call that has hung or exhausted the memory cannot be made again.
+        repeatable = self._operations if can_replay(error) else self._operations[:-1]
+        self._seen = observe(subject, repeatable)
         self._script = StoreScript(subject, self._operations, self._seen)
 
     def write(self) -> tuple[str, Script | None]:
@@ -45,7 +47,7 @@ class Writer:
             if is_unusual(last) and isinstance(self._error, Exception):
                 words = "an answer, or a deliberate rejection"
             demand = Demand(words, raising.test)
-            outcome = raising.session[-1][1]
+            _, outcome = raising.session[-1]
         elif last.name == "count":
             demand = assertions.within_capacity(call, self._subject.features.capacity)
             outcome = str(self._seen.kept)
@@ -77,13 +79,18 @@ class Writer:
             return [self._count()]
         lines = self._script.lines(last) or ["pass"]
         if last.name in REOPENINGS and can_replay(self._error):
-            calls = [index for index, line in enumerate(lines) if not line.startswith("folder")]
-            return lines[: calls[: len(self._seen.calls[-1])][-1] + 1]
+            # A reopening has several calls, of which only those up to the failure were made.
+            of_calls = [index for index, line in enumerate(lines) if not line.startswith("folder")]
+            made_count = len(self._seen.calls[-1])
+            failed_index = of_calls[:made_count][-1]
+            return lines[: failed_index + 1]
         return lines
 
     def _line(self) -> SourceLine | None:
         raised = story_scripts.raising_line(self._error, self._shape.code.modules)
-        return raised or (self._seen.line if can_replay(self._error) else None)
+        if raised or not can_replay(self._error):
+            return raised
+        return self._seen.line
 
     def _count(self) -> str:
         """Return the expression for the number of keys that the store has kept."""
@@ -95,7 +102,8 @@ class Writer:
             keys.append(f"*({self._script.key(NUMBERED)} for number in {span})")
         read = self._read()
         if self._raises_for_missing("get"):
-            read = "await find(store, key)" if read.startswith("await") else "find(store, key)"
+            prefix = "await " if read.startswith("await") else ""
+            read = f"{prefix}find(store, key)"
         return f"sum([{read} is not None for key in [{', '.join(keys)}]])"
 
     def _read(self) -> str:
@@ -104,9 +112,8 @@ class Writer:
     def _finder(self) -> str:
         """Return the definition of a function that reads a key which may be missing."""
         read = self._read()
-        head = (
-            "async def find(store, key):" if read.startswith("await") else "def find(store, key):"
-        )
+        keyword = "async def" if read.startswith("await") else "def"
+        head = f"{keyword} find(store, key):"
         return f"{head}\n    with contextlib.suppress(Exception):\n        return {read}"
 
     def _raises_for_missing(self, name: str) -> bool:

@@ -15,6 +15,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
 _REAL_WAIT_S: Final = 1.2
+"""The real time after which a key with a time to live of one second has expired."""
 _LONG_S: Final = 3600
 _DAY_S: Final = 86_400
 _KEY: Final = "sample"
@@ -81,7 +82,8 @@ def _results(shape: Shape, timeline: Timeline) -> dict[str, tuple[bool, object]]
             calls.set_briefly(_KEY, "5", _LONG_S)
             result = getattr(calls, operation)(*_ARGUMENTS[operation])
             timeline.wait(3)
-            results[operation] = result not in (None, False, REJECTED, [], [None]), calls.get(_KEY)
+            finds_key = result not in (None, False, REJECTED, [], [None])
+            results[operation] = (finds_key, calls.get(_KEY))
     return results
 
 

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import functools
 import inspect
+import itertools
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
@@ -161,7 +162,8 @@ def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> 
     # Only the first counts, because most stores take any type, and their hints may change.
     first = next((calls for calls in candidates if _works(sampler, calls)), None)
     calls = sampler.choose([(first.shape.name, first)] if first else [])
-    calls = calls.changed(result_type=str if isinstance(calls.raw("get", "sample"), str) else bytes)
+    returns_text = isinstance(calls.raw("get", "sample"), str)
+    calls = calls.changed(result_type=str if returns_text else bytes)
     return MethodSamples(sampler, _with_observed_units(calls), declared)
 
 
@@ -198,8 +200,9 @@ def _learn_further_operations(
         samples.adopt("commit")
     shape = samples.calls.shape
     if "add" in shape.methods:
-        is_owed = sampler.owes(Trait.ADD_RESULT, is_observed="add" in shape.reporting)
-        reporting = shape.reporting | {"add"} if is_owed else shape.reporting - {"add"}
+        reporting = shape.reporting - {"add"}
+        if sampler.owes(Trait.ADD_RESULT, is_observed="add" in shape.reporting):
+            reporting |= {"add"}
         samples.calls = samples.calls.changed(reporting=reporting)
 
 
@@ -253,14 +256,17 @@ def _shapes(
     if "expire" in methods:
         for duration in binding.match(getattr(store, methods["expire"]), (), leading=2).leading[1:]:
             units["expire"] = Unit.declared_by(duration)
-    key_hint, value_hint, *_ = [*(str(each.annotation) for each in of_set.leading), "", ""]
+    key_hint, value_hint, *_ = [
+        *(str(parameter.annotation) for parameter in of_set.leading),
+        "",
+        "",
+    ]
     wants_bytes = isinstance(store, Store) or ("bytes" in key_hint and "str" not in key_hint)
     wants_text = "str" in value_hint and "bytes" not in value_hint
-    for key_type in (bytes, str) if wants_bytes else (str, bytes):
-        for value_type in (str, bytes) if wants_text else (bytes, str):
-            yield Shape(
-                life.code, make, life, methods, {"set": of_set}, units, key_type, value_type
-            )
+    key_types = (bytes, str) if wants_bytes else (str, bytes)
+    value_types = (str, bytes) if wants_text else (bytes, str)
+    for key_type, value_type in itertools.product(key_types, value_types):
+        yield Shape(life.code, make, life, methods, {"set": of_set}, units, key_type, value_type)
 
 
 def _works(sampler: Sampler, calls: Calls) -> bool:
@@ -275,7 +281,6 @@ def _works(sampler: Sampler, calls: Calls) -> bool:
 def _learned(sampler: Sampler, calls: Calls) -> Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
     reporting = set()
-    counter_type = None
     # An error in any of these calls is a crash, which the machine will find.
     written = sampler.attempt(lambda: calls.raw("set", "sample", "value", None))
     if written is True:
@@ -290,20 +295,15 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
         is_there = name in calls.shape.methods
         if is_there and sampler.owes(RESULT_TRAITS[name], is_observed=answers == [True, False]):
             reporting.add(name)
+    counter_type = None
     starts_counters = has_started = False
-    for kind in (None, calls.shape.value_type, int) if "incr" in calls.shape.methods else ():
-        with contextlib.suppress(Exception):
-            if kind is not None:  # the store counts only from an existing number
-                calls.changed(counter_type=kind).set("counter", "0", None)
-            if calls.incr("counter", 1) is not REJECTED:
-                counter_type = type(calls.raw("get", "counter"))
-                has_started = kind is None
-                break
     if "incr" in calls.shape.methods:
+        counter_type, has_started = _sample_counter(calls)
         starts_counters = sampler.owes(Trait.NEW_COUNTERS, is_observed=has_started)
     with contextlib.suppress(Exception):
         calls.delete("counter")
-    counter_type = counter_type if counter_type in (int, str, bytes) else None
+    if counter_type not in (int, str, bytes):
+        counter_type = None
     return dataclasses.replace(
         calls.shape,
         reporting=frozenset(reporting),
@@ -311,6 +311,17 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
         starts_counters=starts_counters,
         has_lost_counters=starts_counters and not has_started,
     )
+
+
+def _sample_counter(calls: Calls) -> tuple[type | None, bool]:
+    """Return the type in which `get` returns a counter, and whether `incr` starts a missing one."""
+    for kind in (None, calls.shape.value_type, int):
+        with contextlib.suppress(Exception):  # a wrong type can fail in any way
+            if kind is not None:  # the store counts only from an existing number
+                calls.changed(counter_type=kind).set("counter", "0", None)
+            if calls.incr("counter", 1) is not REJECTED:
+                return type(calls.raw("get", "counter")), kind is None
+    return None, False
 
 
 def _with_observed_units(calls: Calls) -> Calls:

@@ -30,10 +30,12 @@ def _features(subject: Implementation) -> Iterator[Trial]:
     if subject.takes_memory_limit:
         yield Trial("max-memory", SMALL_MEMORY, ("machine",))
     capacity = subject.features.capacity
-    # A capacity below the number of the machine's keys would excuse their loss.
-    if not capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
-        capacity = kept
-        yield Trial("capacity", kept, ("machine",), steps=_FILLING)
+    if not capacity:
+        kept = _keys_kept(subject)
+        # A capacity below the number of the machine's keys would excuse their loss.
+        if len(KEYS) <= kept <= MOST_FILLED:
+            capacity = kept
+            yield Trial("capacity", kept, ("machine",), steps=_FILLING)
     if 0 < capacity <= MOST_FILLED:
         for policy in ("lru", "fifo"):
             yield Trial("evicts", policy, ("machine",), steps=("set", "get", "renew_and_fill"))

@@ -65,9 +65,10 @@ class MethodSamples:
             if self._shows(shape, operation, is_sure=is_sure):
                 return
         # The machine then reports what a method does wrong that used to work, or that is declared.
-        is_owed = operation.replace("_", "-") in self._sampler.code.contract.provides
-        is_given_up = operation.replace("_", "-") in self._sampler.code.contract.lacks
-        if forms and (operation in self._declared or (is_owed and not is_given_up)):
+        trait = operation.replace("_", "-")
+        contract = self._sampler.code.contract
+        is_owed = trait in contract.provides and trait not in contract.lacks
+        if forms and (operation in self._declared or is_owed):
             self.calls = dataclasses.replace(self.calls, shape=forms[0])
 
     def _forms(self, operation: str) -> Iterator[Shape]:
@@ -94,7 +95,8 @@ class MethodSamples:
             shown = _SAMPLES[operation](calls, is_sure)
         except Exception as error:  # a wrong form can fail in any way
             is_bug = isinstance(error, _OF_ANY_FORM) and accidents.is_inside(shape.code, error)
-            shown = calls if is_sure and is_bug else None
+            # With a sure name, the operation is kept so that the machine reports the bug.
+            shown = _kept_if(is_sure and is_bug, calls)
             is_intact = False
         else:
             is_intact = shown is not None
@@ -154,7 +156,7 @@ class MethodSamples:
     def _holds(self, count: int, size: int) -> bool:
         """Return whether keys with values of twice a size are all there, whatever their values."""
         keys = (*_KEYS, _MISSING)[:count]
-        source = random.Random(0)
+        source = random.Random(0)  # a store may compress repetitive values
         try:
             for key in keys:
                 self.calls.set(key, f"x{source.randbytes(size).hex()}", None)
@@ -201,6 +203,11 @@ def _forget(calls: Calls) -> None:
             calls.delete(key)
 
 
+def _kept_if(is_shown: bool, calls: Calls) -> Calls | None:
+    """Return the store with its new operation, or None unless the sample has shown that."""
+    return calls if is_shown else None
+
+
 def _read(calls: Calls) -> list[object]:
     return [*map(calls.get, _KEYS)]
 
@@ -215,7 +222,7 @@ def _expire(calls: Calls, _is_sure: bool) -> Calls | None:
     calls.expire(_KEYS[0], 2)
     was_there = calls.get(_KEYS[0]) is not None
     calls.timeline.wait(5)
-    return calls if was_there and calls.get(_KEYS[0]) is None else None
+    return _kept_if(was_there and calls.get(_KEYS[0]) is None, calls)
 
 
 def _ttl(calls: Calls, _is_sure: bool) -> Calls | None:
@@ -223,14 +230,14 @@ def _ttl(calls: Calls, _is_sure: bool) -> Calls | None:
         calls.set(*_PAIRS[0], 60)
     else:
         calls.expire(_KEYS[0], 60)
-    return calls if calls.ttl(_KEYS[0]) in (59, 60) else None
+    return _kept_if(calls.ttl(_KEYS[0]) in (59, 60), calls)  # a store may round down
 
 
 def _incr(calls: Calls, _is_sure: bool) -> Calls | None:
     if calls.shape.methods["incr"] != "add":
         return calls
     calls.raw("incr", _MISSING, 2)
-    return calls if calls.incr(_MISSING, 3) == 2 + 3 else None
+    return _kept_if(calls.incr(_MISSING, 3) == 2 + 3, calls)
 
 
 def _add(calls: Calls, is_sure: bool) -> Calls | None:
@@ -246,23 +253,27 @@ def _add(calls: Calls, is_sure: bool) -> Calls | None:
 
 
 def _contains(calls: Calls, _is_sure: bool) -> Calls | None:
-    return calls if isinstance(calls.raw("contains", _KEYS[0]), int) else None
+    return _kept_if(isinstance(calls.raw("contains", _KEYS[0]), int), calls)
 
 
 def _pop(calls: Calls, is_sure: bool) -> Calls | None:
     has_value = calls.pop(_KEYS[0]) == _VALUES[0]
-    return calls if has_value and (is_sure or calls.get(_KEYS[0]) is None) else None
+    if not has_value:
+        return None
+    return _kept_if(is_sure or calls.get(_KEYS[0]) is None, calls)
 
 
 def _length(calls: Calls, is_sure: bool) -> Calls | None:
-    return calls if calls.length() == len(_PAIRS) or is_sure else None
+    return _kept_if(calls.length() == len(_PAIRS) or is_sure, calls)
 
 
 def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Calls | None]:
     def sample(calls: Calls, is_sure: bool) -> Calls | None:
         # A store may list its keys with a prefix, or its values in a wrapper.
         listed = {*getattr(calls, operation)()}
-        return calls if listed == {*expected} or (is_sure and listed < {*expected}) else None
+        if is_sure:
+            return _kept_if(listed <= {*expected}, calls)
+        return _kept_if(listed == {*expected}, calls)
 
     return sample
 
@@ -271,12 +282,14 @@ def _clear(calls: Calls, is_sure: bool) -> Calls | None:
     calls.clear()
     if is_sure:
         return calls
-    return calls if _read(calls) == [None, None] and _still_works(calls) else None
+    return _kept_if(_read(calls) == [None, None] and _still_works(calls), calls)
 
 
 def _sweep(calls: Calls, is_sure: bool) -> Calls | None:
     calls.sweep()
-    return calls if is_sure or (_read(calls) == _VALUES and _still_works(calls)) else None
+    if is_sure:
+        return calls
+    return _kept_if(_read(calls) == _VALUES and _still_works(calls), calls)
 
 
 def _still_works(calls: Calls) -> bool:
@@ -293,20 +306,21 @@ def _get_many(calls: Calls, _is_sure: bool) -> Calls | None:
     # Some stores leave out a missing key, or have a placeholder of their own for it.
     if not isinstance(found, list) or len(found) != len(_PAIRS) + 1:
         return None
-    return calls if {None} < {*found} <= {None, *_VALUES} else None
+    return _kept_if({None} < {*found} <= {None, *_VALUES}, calls)
 
 
 def _set_many(calls: Calls, is_sure: bool) -> Calls | None:
     result = calls.raw("set_many", [(key, "new") for key in _KEYS], None)
     written = _read(calls).count("new")
-    if written < (1 if is_sure else len(_KEYS)):
+    required = 1 if is_sure else len(_KEYS)
+    if written < required:
         return None
     return calls.changed(batch_report=report_of(result, len(_KEYS)))
 
 
 def _delete_many(calls: Calls, _is_sure: bool) -> Calls | None:
     calls.delete_many(_KEYS)
-    return calls if None in _read(calls) else None
+    return _kept_if(None in _read(calls), calls)
 
 
 def _commit(calls: Calls, _is_sure: bool) -> Calls | None:

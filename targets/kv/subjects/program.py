@@ -100,7 +100,9 @@ class Store(RemoteObject):
     def ttl(self, key: str) -> object:
         """Return the seconds that a key has left. A negative number is a code, as in Redis."""
         left_ms = self._call("ttl", key)
-        return left_ms / 1000 if type(left_ms) in (int, float) and left_ms > 0 else left_ms
+        if type(left_ms) in (int, float) and left_ms > 0:
+            return left_ms / 1000
+        return left_ms
 
     def incr(self, key: str, by: int) -> object:
         """Add to a counter."""

@@ -16,6 +16,10 @@ from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 MEMORY_BYTES = 1500
 
 
+def _encoded(word: bytes | int) -> bytes:
+    return b"%d" % word if isinstance(word, int) else word
+
+
 class ReferenceStore:
     """A small reference server behind the methods that a user's store has."""
 
@@ -26,7 +30,7 @@ class ReferenceStore:
 
     def _ask(self, *words: bytes | int) -> Reply:
         with self._lock:
-            reply = self._server.ask(*(b"%d" % it if isinstance(it, int) else it for it in words))
+            reply = self._server.ask(*map(_encoded, words))
         if isinstance(reply, Refusal):
             raise RefusedError(reply)
         return reply
@@ -37,7 +41,8 @@ class ReferenceStore:
 
     def set(self, key: bytes, value: bytes, ttl: int | None = None) -> None:
         """Write a key, which expires after `ttl` seconds."""
-        self._ask(b"SET", key, value, *(() if ttl is None else (b"EX", ttl)))
+        options = () if ttl is None else (b"EX", ttl)
+        self._ask(b"SET", key, value, *options)
 
     def delete(self, key: bytes) -> Reply:
         """Remove a key, and return 1 if it existed."""

@@ -105,8 +105,12 @@ class Shape:
 
     def stored(self, value: str) -> object:
         """Return a value in the type that the store is given."""
-        kind = self.counter_type if self.counter_type and is_number(value) else self.value_type
-        return value.encode("latin-1", "replace") if kind is bytes else kind(value)
+        kind = self.value_type
+        if self.counter_type and is_number(value):
+            kind = self.counter_type
+        if kind is bytes:
+            return value.encode("latin-1", "replace")
+        return kind(value)
 
     def returned(self, value: str) -> object:
         """Return a value as the store should return it."""
@@ -115,7 +119,9 @@ class Shape:
             return stored
         if isinstance(stored, bytes) and self.result_type is str:
             return stored.decode(errors="replace")
-        return stored.encode() if isinstance(stored, str) and self.result_type is bytes else stored
+        if isinstance(stored, str) and self.result_type is bytes:
+            return stored.encode()
+        return stored
 
     def encoded(self, name: str, *arguments: Any) -> list[object]:
         """Return the leading arguments of an operation in the store's types."""
@@ -145,7 +151,7 @@ class Shape:
 
     def spelled(self, name: str, *arguments: Any) -> str:
         """Return a call as the user would write it, without the ends of long values."""
-        call = self.bind(print, name, *arguments)
+        call = self.bind(print, name, *arguments)  # only to get the arguments
         words = [*map(brief, call.args)]
         words += (f"{keyword}={value!r}" for keyword, value in call.keywords.items())
         return f"{self.methods[name].strip('_')}({', '.join(words)})"
@@ -199,7 +205,8 @@ class Calls:
         try:
             result = call(self.bound(name, *arguments))
             if (name in LISTINGS or name == "get_many") and not _is_complete(name, result):
-                result = call(_collected if isinstance(result, AsyncIterable) else list, result)
+                collect = _collected if isinstance(result, AsyncIterable) else list
+                result = call(collect, result)
         except RejectionError as rejection:
             if name in OF_WHOLE_STORE or name == "commit":  # there is no argument to reject
                 raise rejection.error from None
@@ -220,7 +227,9 @@ class Calls:
         return _text(key, self.shape.key_type)
 
     def _value(self, value: object) -> str | None:
-        return None if value is None or value is REJECTED else _text(value, self.shape.value_type)
+        if value is None or value is REJECTED:
+            return None
+        return _text(value, self.shape.value_type)
 
     def get(self, key: str) -> object:
         """Return the value of a key as text, or None."""
@@ -265,7 +274,9 @@ class Calls:
     def ttl(self, key: str) -> object:
         """Return the seconds that a key has left, or None."""
         left_s = self.shape.units["ttl"].seconds_in(self.raw("ttl", key))
-        return left_s if left_s is not None and 0 < left_s < math.inf else None
+        if left_s is not None and 0 < left_s < math.inf:
+            return left_s
+        return None  # stores have various codes for "never" and "missing", such as -1 and -2
 
     def incr(self, key: str, by: int) -> object:
         """Add to a counter. Return its new value, or REJECTED."""
@@ -348,7 +359,9 @@ def report_of(result: object, count: int) -> str:
     """
     if isinstance(result, bool):
         return str(result)
-    number = len(result) if isinstance(result, Sized) and not isinstance(result, str) else result
+    number = result
+    if isinstance(result, Sized) and not isinstance(result, str):
+        number = len(result)
     if not isinstance(number, int):
         return type(result).__name__
     return {0: "none", count: "all"}.get(number, "some")
@@ -378,7 +391,9 @@ def _text(value: object, given: type) -> str:
     if isinstance(value, bytes | bytearray | memoryview):
         return bytes(value).decode("latin-1" if given is bytes else "utf-8", "replace")
     text = str(value)
-    return text.encode(errors="replace").decode("latin-1") if given is bytes else text
+    if given is bytes:
+        return text.encode(errors="replace").decode("latin-1")
+    return text
 
 
 def _is_complete(name: str, result: object) -> bool:

@@ -38,7 +38,8 @@ def timers_of(shape: Shape, features: Features, *, is_asynchronous: bool) -> Tim
                 # An error of a thread is left to the machine, which needs the timers to find it.
                 with contextlib.suppress(Exception):
                     timeline.wait(seconds)
-        wakeups, waited_s = timeline.thread_wakeups, timeline.elapsed_s
+        wakeups = timeline.thread_wakeups
+        waited_s = timeline.elapsed_s
         calls.delete("sample")
         if not wakeups:
             return Timers.NONE

@@ -66,20 +66,21 @@ def _calls(key: str) -> list[Operation]:
 
 def strategy() -> st.SearchStrategy[Plan]:
     """Return the strategy for plans, which mostly use one key. It is the same for all stores."""
-    one, other = KEYS
-    others = [*_states(other), (Operation(_FILL),), (), ()]
-    before = st.tuples(st.sampled_from(_states(one)), st.sampled_from(others)).map(
+    main_key, other_key = KEYS
+    others = [*_states(other_key), (Operation(_FILL),), (), ()]
+    before = st.tuples(st.sampled_from(_states(main_key)), st.sampled_from(others)).map(
         lambda states: (*states[0], *states[1])
     )
     of_several = [
         *map(Operation, OF_WHOLE_STORE),
         Operation("get_many", (KEYS,)),
-        Operation("set_many", (((one, "4"),), None)),
-        Operation("delete_many", ((one,),)),
+        Operation("set_many", (((main_key, "4"),), None)),
+        Operation("delete_many", ((main_key,),)),
     ]
-    of_one_key = st.sampled_from(_calls(one))
-    rare = st.sampled_from([*_calls(other), *of_several])
-    return plans(before, st.integers(0, 3).flatmap(lambda kind: rare if kind == 3 else of_one_key))
+    usual = st.sampled_from(_calls(main_key))
+    rare = st.sampled_from([*_calls(other_key), *of_several])
+    kinds = (usual, usual, usual, rare)
+    return plans(before, st.integers(0, len(kinds) - 1).flatmap(lambda index: kinds[index]))
 
 
 def check(plan: Plan, subject: OwnStore) -> None:
@@ -109,8 +110,9 @@ def fitted(plan: Plan, subject: OwnStore) -> Plan:
     reads = [Operation("get", (key,)) for key in KEYS]
     after = [*reads]
     if subject.features.persistent:
-        after += [*([Operation("commit")] if "commit" in operations else []), Operation(REOPEN)]
-        after += reads
+        if "commit" in operations:
+            after.append(Operation("commit"))
+        after += [Operation(REOPEN), *reads]
     if subject.sets_expiry or "expire" in operations:
         after += [Operation(WAIT, (2 * LONG_S,)), *reads]
     return dataclasses.replace(plan, after=tuple(after))
@@ -128,7 +130,8 @@ def _supported(
         yield from (Operation("set", (f"k{number}", "5", None)) for number in range(count))
     elif name == WAIT:
         sets_deadlines = subject.sets_expiry or "expire" in operations
-        if seconds := SHORT_S if sets_deadlines else features.lifetime:
+        seconds = SHORT_S if sets_deadlines else features.lifetime
+        if seconds:
             yield Operation(WAIT, (seconds + 2 * max(features.precision, 1),))
     elif name == "set" or (name == "expire" and name not in operations):
         value = arguments[1] if name == "set" else "5"

@@ -36,7 +36,11 @@ ROUNDS_OF_LONG: Final = 20
 MOST_FILLED: Final = 2000
 _LOTS: Final = 32
 """Each test case draws one of these lots, which enables the costly rules and a store's timers."""
+_TIMER_LOTS: Final = range(1, _LOTS, 2)
+_REPEAT_LOT: Final = _LOTS // 2
+_LONG_REPEAT_LOTS: Final = range(1, _LOTS, 4)
 _CHOICES_IN_A_STEP: Final = 4
+"""The cost of one call of the store, in the unit in which the search is charged."""
 _KEYS: Final = st.sampled_from(KEYS)
 _VALUES: Final = st.sampled_from(VALUES)
 _SECONDS: Final = st.sampled_from(SECONDS)
@@ -183,7 +187,7 @@ class StoreMachine(_FirstRules):
         keys: Sequence[str] = data.draw(ANY_KEYS)
         self._lot = data.draw(st.sampled_from(range(_LOTS)))
         self.subject = self.subject.aliases.get(data.draw(_ALIASES), self.subject)
-        if self.subject.has_timers and self._lot % 2:
+        if self.subject.has_timers and self._lot in _TIMER_LOTS:
             self.subject = dataclasses.replace(self.subject, runs_timers=True)
         self.steps = StoreSteps(self.subject)
         if keys != KEYS and not self.subject.features.simple_keys:
@@ -205,11 +209,12 @@ class StoreMachine(_FirstRules):
 
     def may_repeat(self) -> bool:
         """Return whether this is one of the few test cases with `repeat`."""
-        return self._lot == _LOTS // 2 and super().may_repeat()
+        return self._lot == _REPEAT_LOT and super().may_repeat()
 
     def may_repeat_long(self) -> bool:
         """Return whether the store has shown a limit, and this test case is to exhaust it."""
-        return self.subject.longest < LONGEST and self._lot % 4 == 1 and not self._has_repeated
+        has_limit = self.subject.longest < LONGEST
+        return has_limit and self._lot in _LONG_REPEAT_LOTS and not self._has_repeated
 
     @precondition(may_repeat_long)
     @rule(key=_KEYS, then=_ENDINGS)
@@ -328,5 +333,6 @@ def machine_for(subject: Implementation) -> type[StoreMachine]:
         unfit |= {"wait", "reach_deadline"}
     if not 0 < subject.features.capacity <= MOST_FILLED:
         unfit.add("fill")
+    # The former machine lacked these rules, and its test cases count the positions without them.
     former = type("Store", (FormerMachine,), {"subject": subject, **dict.fromkeys(unfit)})
     return type("Store", (StoreMachine,), {"subject": subject, "former": former})

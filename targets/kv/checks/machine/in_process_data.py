@@ -58,7 +58,7 @@ def long_value(size: int, pattern: str = _PATTERNS[0]) -> str:
 
 
 ANY_KEYS: Final = st.sampled_from((KEYS,) * len(SIMILAR_KEYS) + SIMILAR_KEYS)
-"""The three keys of a test case."""
+"""The three keys of a test case. Half of the choices are the plain ones."""
 ANY_VALUE: Final = st.one_of(
     st.sampled_from(_UNUSUAL_VALUES),
     st.builds(long_value, st.sampled_from(_SIZES), st.sampled_from(_PATTERNS)),

@@ -38,6 +38,7 @@ class EvictionOrder:
         newest = sorted((self._latest[key] for key in held), reverse=True)
         found = []
         for key in held:
+            # A key does not count among the others that have to be newer.
             is_among_newest = self._latest[key] >= newest[capacity - 1]
             last_other = newest[capacity] if is_among_newest else newest[capacity - 1]
             if last_other > self._earliest.get(key, 0):

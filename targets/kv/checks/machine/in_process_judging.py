@@ -16,6 +16,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     Model,
     State,
     size_of,
+    value_in,
 )
 from fuzzfarm.targets.kv.interface import (
     REJECTED,
@@ -122,14 +123,16 @@ class JudgedStore:
         if not correct and self._is_quiet:
             return
         call = self.subject.spelled(name, *arguments)
-        line = call if result is UNKNOWN else f"{call} gives {self._shown(name, result)}"
+        line = call
+        if result is not UNKNOWN:
+            line += f" gives {self._shown(name, result)}"
         if not correct:
             self._record(line)
             return
         if name == "contains" or (name in ("add", "pop") and result in (None, False)):
             self._blame(name, [key], line, tuple(correct), applied)
         stories.add(self._now, line)
-        expected = " or ".join(dict.fromkeys(self._shown(name, one) for one in correct))
+        expected = " or ".join(dict.fromkeys(self._shown(name, answer) for answer in correct))
         symptom = self._symptom(name, arguments, result, effect)
         summary = _SUMMARIES.get(name, symptom)
         detail = f"{call} should give {expected}"
@@ -147,7 +150,7 @@ class JudgedStore:
         with self._quietly():
             for key in keys:
                 self.get(key)
-        del self.log.operations[logged:]
+        del self.log.operations[logged:]  # the explainer takes the last operation for the failure
         raise applied.broken(Violation(f"{name} disagrees with get", line, facts=facts))
 
     def _shown(self, name: str, result: object) -> str:
@@ -176,12 +179,15 @@ class JudgedStore:
         entry = next(filter(None, self.model.states(key)), None)
         if entry is None and name == "incr":
             old = self.model.held.get(key, "")
-            return KEEPS if is_number(old) and result == int(old) + arguments[1] else WRONG
+            _, by = arguments
+            counts_from_old = is_number(old) and result == int(old) + by
+            return KEEPS if counts_from_old else WRONG
         if entry is None:
             # This harmless bug is common, and must not hide those that return old data.
             return COUNTS if name == "delete" else KEEPS
         if name != "ttl":
-            return LOSES if result in (expected for expected, _ in effect(None)) else WRONG
+            results_if_missing = (expected for expected, _ in effect(None))
+            return LOSES if result in results_if_missing else WRONG
         if not isinstance(result, int | float):
             return LOSES if self.store.get(key) is None else KEEPS
         is_early = entry.deadline_s is None or self.timeline.elapsed_s + result < entry.deadline_s
@@ -199,7 +205,10 @@ class JudgedStore:
         )
 
     def _has_room(self, key: str, value: str) -> bool:
-        """Return whether a new store takes a write and the held entries twice."""
+        """Return whether a new store takes a write and the held entries twice.
+
+        With that margin, the check need not know how the store accounts for its memory.
+        """
         pairs = tuple(
             (f"other{number}".ljust(size_of(name), "x"), text)
             for number, (name, text) in enumerate(2 * [*self.model.held.items(), (key, value)])
@@ -223,4 +232,4 @@ class JudgedStore:
 
 def reading(state: State) -> list[tuple[object, State]]:
     """Return the effect of a read."""
-    return [(state and state.value, state)]
+    return [(value_in(state), state)]

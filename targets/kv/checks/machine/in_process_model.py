@@ -8,10 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_eviction import EvictionOrder
 from fuzzfarm.targets.kv.interface import UNKNOWN, Features
 
-PLAIN_SIZE: Final = 42
+PLAIN_SIZE: Final = max(map(len, KEYS)) + max(map(len, VALUES))
+"""The size in bytes of the largest entry with a plain key and a plain value."""
 _FEW: Final = 3
 """Every store has room for this number of entries of that size, unless it declares a capacity."""
 
@@ -76,7 +78,7 @@ class Model:
             late_s = self._now_s() - state.deadline_s
             if late_s < self._features.precision:
                 found.append(state)
-            if late_s > -self._features.precision or late_s >= 0:
+            if late_s > -self._features.precision or late_s >= 0:  # the precision may be 0
                 found.append(None)
         return list(dict.fromkeys(found))
 
@@ -88,9 +90,8 @@ class Model:
             if state is None or state.deadline_s is None:
                 continue
             yield "lifetime"
-            if is_timing or abs(self._now_s() - state.deadline_s) < max(
-                self._features.precision, 1
-            ):
+            distance_s = abs(self._now_s() - state.deadline_s)
+            if is_timing or distance_s < max(self._features.precision, 1):
                 yield "precision"
 
     def apply(self, key: str, result: object, effect: Effect) -> list[object]:
@@ -173,6 +174,11 @@ class Model:
             elif live:
                 found[key] = Listed(frozenset(live), is_certain=False)
         return found
+
+
+def value_in(state: State) -> str | None:
+    """Return the value that a read finds in this state."""
+    return None if state is None else state.value
 
 
 def size_of(text: str) -> int:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     PLAIN_SIZE,
     ExpiringValue,
     State,
+    value_in,
 )
 from fuzzfarm.targets.kv.interface import (
     OF_WHOLE_STORE,
@@ -33,6 +34,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import depends_on
 
 _LEAST_OVERFLOW: Final = 2**31
+"""The smallest sum that a store may reject, because it counts in 32 bits."""
 _MOST_SHOWN: Final = 200
 
 
@@ -46,10 +48,15 @@ class About:
     def __eq__(self, other: object) -> bool:
         if other is None:  # a store may round the rest down to nothing
             return self.seconds < self.precision or self.seconds <= 0
-        return isinstance(other, int | float) and abs(other - self.seconds) <= self.precision + 1e-3
+        return isinstance(other, int | float) and abs(other - self.seconds) <= self.tolerance_s
+
+    @property
+    def tolerance_s(self) -> float:
+        """The largest error of a correct answer, which may be rounded to milliseconds."""
+        return self.precision + 1e-3
 
     def __hash__(self) -> int:
-        return 0
+        return 0  # no hash of the fields agrees with an approximate equality
 
     def __repr__(self) -> str:
         return f"{self.seconds:g}"
@@ -175,16 +182,16 @@ class StoreSteps(JudgedStore):
     def pop(self, key: str) -> None:
         """Remove a key, and read its value."""
         self.model.release(key)
-        self._call("pop", (key,), lambda state: [(state and state.value, None)])
+        self._call("pop", (key,), lambda state: [(value_in(state), None)])
 
     def expire(self, key: str, seconds: int) -> None:
         """Give a key a new deadline. That must not bring an expired key back."""
         deadline_s = self.model.deadline(seconds)
 
         def effect(state: State) -> list[tuple[object, State]]:
-            return [
-                (False, None) if state is None else (True, ExpiringValue(state.value, deadline_s))
-            ]
+            if state is None:
+                return [(False, None)]
+            return [(True, ExpiringValue(state.value, deadline_s))]
 
         self._call("expire", (key, seconds), effect)
 
@@ -243,10 +250,10 @@ class StoreSteps(JudgedStore):
         """Read several keys at once."""
         self.model.order.note_possible_use(*keys)
         values = self._ask("get_many", keys)
-        if values is REJECTED and not (keys and {*keys} <= {*KEYS}):
+        if values is REJECTED and (not keys or any(key not in KEYS for key in keys)):
             return  # the store need not take an unusual key, or an empty batch
         rules.ANSWERS.count()
-        correct = [[state and state.value for state in self.model.states(key)] for key in keys]
+        correct = [[value_in(state) for state in self.model.states(key)] for key in keys]
         line = f"{self.subject.spelled('get_many', keys)} gives {self._shown('get', values)}"
         if isinstance(values, list) and len(values) == len(keys):
             pairs = zip(keys, values, strict=True)
@@ -349,7 +356,8 @@ class StoreSteps(JudgedStore):
     def repeat(self, key: str, value: str, then: str, rounds: int) -> None:
         """Write a key many times. A store that miscounts its size then seems to be full."""
         depends_on("max-memory")
-        ttl = 1 if then == "expire" and self.subject.sets_expiry else None
+        expires = then == "expire" and self.subject.sets_expiry
+        ttl = 1 if expires else None
         words = f"up to {rounds} times: {self.subject.spelled('set', key, value, ttl)}"
         if then == "delete":
             words += ", and delete it"
@@ -364,6 +372,7 @@ class StoreSteps(JudgedStore):
                 elif ttl:
                     self.wait(ttl + self._step_s)
                     self.get(key)
+        # Each round may have added a deadline, and `reach_deadline` looks through all of them.
         now_s = self.timeline.elapsed_s
         self.model.deadlines = {time_s for time_s in self.model.deadlines if time_s >= now_s}
 
