@@ -71,7 +71,9 @@ class Simulation:
     @property
     def problem(self) -> str:
         """A description of the first violation, which is empty if there is none."""
-        return "" if self.violation is None else str(self.violation).removeprefix("gossip: ")
+        if self.violation is None:
+            return ""
+        return str(self.violation).removeprefix("gossip: ")
 
     def views(self) -> dict[str, list[str]]:
         """Return the members that each running node considers alive, including itself."""
@@ -122,7 +124,8 @@ class Simulation:
 
     def leave(self, name: str) -> None:
         """Stop a node gracefully."""
-        if self._cluster.can_leave(member := self._member(name)):
+        member = self._member(name)
+        if self._cluster.can_leave(member):
             self._cluster.stop(member)
 
     def restart(self, name: str, moves: bool = False) -> None:
@@ -232,4 +235,6 @@ def _code_of(
 def _package_of(module: str) -> str:
     """Return the top-level package of a module, unless that is fuzzfarm or the standard library."""
     package = module.partition(".")[0]
-    return "" if package == "fuzzfarm" or package in sys.stdlib_module_names else package
+    if package == "fuzzfarm" or package in sys.stdlib_module_names:
+        return ""
+    return package

@@ -29,8 +29,10 @@ def observing(errors: NodeErrors, modules: Sequence[str]) -> Iterator[None]:
         return on_event if is_own(frame) else None
 
     def on_event(_frame: FrameType, event: str, argument: Any) -> Any:
-        if event == "exception" and isinstance(argument[1], Exception):
-            return functools.partial(after, argument[1].with_traceback(argument[2]))
+        if event == "exception":
+            _, error, traceback = argument
+            if isinstance(error, Exception):
+                return functools.partial(after, error.with_traceback(traceback))
         return on_event
 
     def after(error: Exception, frame: FrameType, event: str, argument: object) -> Any:
@@ -74,7 +76,8 @@ def _gives_up(file: str, line: int) -> bool:
         return True
     if isinstance(innermost.body[0], ast.Return):  # its handlers return a default instead
         return False
-    return any(isinstance(it.body[-1], ast.Return | ast.Continue) for it in innermost.handlers)
+    endings = (handler.body[-1] for handler in innermost.handlers)
+    return any(isinstance(ending, ast.Return | ast.Continue) for ending in endings)
 
 
 def _guards(statement: ast.Try, line: int) -> bool:

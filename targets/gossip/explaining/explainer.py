@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, can_replay
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.wording import STRANGER_JOINS
@@ -60,24 +61,35 @@ def explain(failed: FailedCase) -> Explanation | None:
         expected, script = written(subject, log.operations, error)
         return Explanation(function=function, expected=expected, script=script)
     found = reduced(subject, log.operations, error)
-    story, error = found or (log.operations, error)
-    needs = [_NEEDS[step.name] for step in story if step.name in _NEEDS]
-    if len({step.arguments[0] for step in story if step.name == "write"}) > 1:
-        needs.append("a second writer")
-    expected, script = written(subject, story, error) if found else ("", None)
+    if found is None:
+        return Explanation(function=function, needs=tuple(_needs(log.operations)))
+    story, error = found
+    expected, script = written(subject, story, error)
     summary = ""
-    incident = incident_of(subject, story, error) if found else None
+    incident = incident_of(subject, story, error)
     if incident is not None and isinstance(error, Violation):
         summary = incident.summary
         expected = f"{expected}, but {incident}"
         if script is not None:
             script = dataclasses.replace(script, line=incident.line)
     elif incident is not None and incident.sender:
-        right = "a deliberate rejection" if story[-1].name == "damage" else "no exception"
+        is_damaged = story[-1].name == "damage"
+        right = "a deliberate rejection" if is_damaged else "no exception"
         expected = f"{right}, but {incident}"
     return Explanation(
-        function=function, summary=summary, expected=expected, needs=tuple(needs), script=script
+        function=function,
+        summary=summary,
+        expected=expected,
+        needs=tuple(_needs(story)),
+        script=script,
     )
+
+
+def _needs(story: Sequence[Operation]) -> Iterator[str]:
+    yield from (_NEEDS[step.name] for step in story if step.name in _NEEDS)
+    writers = {step.arguments[0] for step in story if step.name == "write"}
+    if len(writers) > 1:
+        yield "a second writer"
 
 
 EXPLAINER: Final = Explainer(assess, explain)

@@ -45,15 +45,24 @@ def reduced(
         errors[tuple(candidate[:count])] = raised
         return candidate[:count]
 
-    whole = replay([it for it in operations if it.name != "run" or it.arguments[0] > 0])
+    whole = replay([step for step in operations if step.name != "run" or _seconds_of(step) > 0])
     if whole is None:
         return None
     reduction = Reduction(whole, replay, lambda _: _OPENING + costs.spent(), MOST_EVENTS)
-    any(map(reduction.accepts, _with_one_failure(subject.features, whole)))
+    for plainest in _with_one_failure(subject.features, whole):
+        if reduction.accepts(plainest):
+            break
     while any(map(reduction.accepts, _cheaper(reduction.story))):
         pass  # these make all further replays quicker
-    story = reduction.run(lambda it: itertools.chain(_cheaper(it), _plainer(subject.features, it)))
+    story = reduction.run(
+        lambda current: itertools.chain(_cheaper(current), _plainer(subject.features, current))
+    )
     return story, errors[tuple(story)]
+
+
+def _seconds_of(run: Operation) -> float:
+    seconds: float = run.arguments[0]
+    return seconds
 
 
 def _site_of(error: BaseException) -> object:
@@ -64,7 +73,11 @@ def _site_of(error: BaseException) -> object:
 
 def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterator[list[Operation]]:
     """Yield the plainest story for each kind of failure in a story. Most bugs need no more."""
-    kinds = {"partition" if it.name in (*LINK_FAILURES, "pause") else it.name for it in story}
+    creation, first_nodes, *_ = story
+    *_, judges_errors = creation.arguments
+    kinds = {step.name for step in story}
+    if not kinds.isdisjoint((*LINK_FAILURES, "pause")):
+        kinds.add("partition")
     failures = [
         Operation("kill", ("a",)),
         Operation("restart", ("a", False)),
@@ -74,11 +87,11 @@ def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterato
     wait = Operation("run", (features.detects_within, 1.0))
     waits = [step for step in story if step.name == "run"]
     # Some bugs need an old cluster, in which the counters have grown.
-    ageing = sorted(waits, key=lambda step: step.arguments[0])[-1:]
+    ageing = sorted(waits, key=_seconds_of)[-1:]
     for before, names, failure in itertools.product(([], ageing), ("ab", "abc"), failures):
-        if failure.name in kinds and len(names) <= len(story[1].arguments):
+        if failure.name in kinds and len(names) <= len(first_nodes.arguments):
             start = [
-                Operation("create", (0, False, story[0].arguments[2])),
+                Operation("create", (0, False, judges_errors)),
                 Operation("start", tuple(names)),
             ]
             yield [*start, settle, *before, failure, wait, settle]
@@ -100,20 +113,28 @@ def _without(name: str, step: Operation) -> Operation | None:
     if name not in step.arguments:
         return step
     others = tuple(argument for argument in step.arguments if argument != name)
-    return Operation(step.name, others) if others and step.name in ("start", "partition") else None
+    if others and step.name in ("start", "partition"):
+        return Operation(step.name, others)
+    return None
 
 
 def _plainer(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
     for index, step in enumerate(story):
         for simpler in _plainer_steps(features, step):
             yield replaced(story, index, simpler)
-    for index, (one, other) in enumerate(itertools.pairwise(story)):
-        if one.name == other.name == "run":
-            both = Operation("run", (round(one.arguments[0] + other.arguments[0], 6), 1.0))
+    for index, (first, second) in enumerate(itertools.pairwise(story)):
+        if first.name == second.name == "run":
+            both = Operation("run", (round(_seconds_of(first) + _seconds_of(second), 6), 1.0))
             yield [*story[:index], both, *story[index + 2 :]]
-    yield replaced(story, 0, Operation("create", (0, *story[0].arguments[1:])))
-    names = dict(zip(story[1].arguments, "abcdefgh", strict=False))
-    yield [Operation(name, tuple(names.get(it, it) for it in rest)) for name, rest in story]
+    creation, start, *_ = story
+    _seed, *options = creation.arguments
+    yield replaced(story, 0, Operation("create", (0, *options)))
+    # The removal of nodes has left gaps in their names.
+    names = dict(zip(start.arguments, "abcdefgh", strict=False))
+    yield [
+        Operation(name, tuple(names.get(argument, argument) for argument in arguments))
+        for name, arguments in story
+    ]
 
 
 def _plainer_steps(features: Features, step: Operation) -> Iterator[Operation]:
@@ -122,7 +143,7 @@ def _plainer_steps(features: Features, step: Operation) -> Iterator[Operation]:
             yield Operation("settle", (False,))
         case ("run", (seconds, _)):
             plain = (1.0, 5.0, features.detects_within, features.deadline_s)
-            yield from (Operation("run", (it, 1.0)) for it in plain if it < seconds)
+            yield from (Operation("run", (plain_s, 1.0)) for plain_s in plain if plain_s < seconds)
         case ("leave", (name,)):
             yield Operation("kill", (name,))
         case ("restart", (name, moves)):

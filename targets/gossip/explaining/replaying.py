@@ -26,9 +26,10 @@ def options_of(subject: OwnNodes, creation: Operation) -> dict[str, Any]:
     usual = dataclasses.asdict(Features()) | {"seed": 0, "thorough": False}
     given = {"seed": seed, "thorough": is_thorough} | dataclasses.asdict(subject.features)
     code = subject.code
+    own_prefix = f"{code.name.module}."
     about_errors = {
         "judge_errors": judges_errors and subject.uses_asyncio,
-        "adapts": [it for it in code.modules if not f"{code.name.module}.".startswith(f"{it}.")],
+        "adapts": [module for module in code.modules if not own_prefix.startswith(f"{module}.")],
         "allow": [*code.allow],
         "only_allow": [*code.only_allow],
     }
@@ -58,8 +59,9 @@ def incident_of(
         _, raised = play(simulation, story)
     if raised is None or not same_failure.is_same(raised, error):
         return None
-    found = raised.facts if isinstance(raised, Violation) else simulation.errors.of(raised)
-    return found if isinstance(found, Incident) else None
+    if not isinstance(raised, Violation):
+        return simulation.errors.of(raised)
+    return raised.facts if isinstance(raised.facts, Incident) else None
 
 
 def play(simulation: Simulation, story: Sequence[Operation]) -> tuple[int, Exception | None]:

@@ -46,7 +46,7 @@ def written(
     spelling = Spelling.of(subject.code)
     last = _call(story[-1])
     imports = [*spelling.imports, f"from {Simulation.__module__} import Simulation"]
-    steps = [Step(_call(it), "True" if it.name in _CHECKING else "") for it in story[1:-1]]
+    steps = [*map(_passed_step, story[1:-1])]
     if isinstance(error, Violation) and story[-1].name in _CHECKING:
         expected, evidence, line = _evidence(subject, story, error)
         ending = [Step(last, "False"), evidence]
@@ -60,21 +60,26 @@ def written(
         imports += raising.imports
     if len(steps) + len(check) > story_scripts.MOST_LINES:
         return expected, None
-    options = (f"{name}={_plain(it)}" for name, it in options_of(subject, story[0]).items())
+    options = (f"{name}={_plain(value)}" for name, value in options_of(subject, story[0]).items())
     creation = f"Simulation({', '.join([spelling.qualname, *options])})"
     return expected, Script(
         imports=imports,
         session=[Step(f"cluster = {creation}"), *steps, *ending],
-        test=[f"with {creation} as cluster:", *indented([*(it.code for it in steps), *check])],
+        test=[f"with {creation} as cluster:", *indented([*(step.code for step in steps), *check])],
         is_recorded=True,
         line=line,
     )
 
 
+def _passed_step(step: Operation) -> Step:
+    """Return a step before the failure, in which the nodes have still kept the rules."""
+    return Step(_call(step), "True" if step.name in _CHECKING else "")
+
+
 def _call(step: Operation) -> str:
     """Return the call for a step. An optional argument is named, unless it has its default."""
     _, *parameters = inspect.signature(getattr(Simulation, step.name)).parameters.values()
-    optional = [it for it in parameters if it.default is not it.empty]
+    optional = [parameter for parameter in parameters if parameter.default is not parameter.empty]
     count = len(step.arguments) - len(optional)
     words = [*map(_plain, step.arguments[:count])]
     for parameter, value in zip(optional, step.arguments[count:], strict=True):
@@ -84,13 +89,16 @@ def _call(step: Operation) -> str:
 
 
 def _plain(value: object) -> str:
-    return literal(int(value) if isinstance(value, float) and value.is_integer() else value)
+    if isinstance(value, float) and value.is_integer():
+        return literal(int(value))
+    return literal(value)
 
 
 def _evidence(subject: OwnNodes, story: Sequence[Operation], violation: Violation) -> _Evidence:
     """Return the views or values after the story, with the line that has returned one of them."""
-    keys = {it.arguments[1] for it in story if it.name in ("write", "delete")}
-    is_one_key = len(keys) == 1 and all(it.name != "write_many" for it in story)
+    changes = (arguments for name, arguments in story if name in ("write", "delete"))
+    keys = {key for _node, key, *_ in changes}
+    is_one_key = len(keys) == 1 and all(name != "write_many" for name, _ in story)
     with simulation_for(subject, story) as simulation:
         play(simulation, story)
         with source_lines.watching(subject.code.modules) as tracer:

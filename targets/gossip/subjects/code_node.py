@@ -128,7 +128,9 @@ class OwnNode(asyncio.DatagramProtocol):
         if self._is_plain:
             self._tick = _method(node, _TICK, (*_NOW, "elapsed"), ("now",))
             self._receive = _method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
-            self._leave = _method(node, ("leave",), _NOW) if features.leaves_within else None
+            self._leave: _Method | None = None
+            if features.leaves_within:
+                self._leave = _method(node, ("leave",), _NOW)
         # An attribute `alive` may also be a flag about the node itself.
         views = (name for name in _MEMBERS if not isinstance(getattr(node, name, False), bool))
         view = next(views, "members")
@@ -138,8 +140,9 @@ class OwnNode(asyncio.DatagramProtocol):
         else:
             self._view = _method(node, (view,), _NOW, _NOW)
         if features.map:
-            is_apart = not any(hasattr(node, name) for name in _SET)
-            self.store = _Store(self, getattr(node, "store", node) if is_apart else node, features)
+            is_map = any(hasattr(node, name) for name in _SET)
+            store = node if is_map else getattr(node, "store", node)
+            self.store = _Store(self, store, features)
 
     @property
     def shape(self) -> str:
@@ -162,13 +165,14 @@ class OwnNode(asyncio.DatagramProtocol):
         if self._features.secret and not make.takes("secret"):
             raise MisfitError("the feature secret needs a parameter `secret`")
         seeds = join if has_sockets else [self._name_of(address) for address in join]
-        kinds = (frozenset, set, tuple)
-        kind = next((it for it in kinds if it.__name__ in make.hint("seeds").lower()), list)
+        hint = make.hint("seeds").lower()
+        kinds = (frozenset, set, tuple)  # "frozenset" contains "set", so it comes first
+        collection = next((kind for kind in kinds if kind.__name__ in hint), list)
         values = {
             "host": host.address if "str" in make.hint("host") else host,
             "name": host.name,
             "address": host.address if has_sockets else host.name,
-            "seeds": kind(seeds),
+            "seeds": collection(seeds),
             # This outgrows an incarnation number that the node has raised itself.
             "generation": round(1000 * host.monotonic()) + host.lives,
             "rng": host.random,
@@ -184,8 +188,8 @@ class OwnNode(asyncio.DatagramProtocol):
         self._has_ended = True
         for name in _CLOSE:
             if callable(close := getattr(self._node, name, None)):
-                roles = binding.match(close, [Role(it, _PARAMETERS.get(it, "")) for it in _NOW])
-                return self.call(_Method(close, roles))
+                roles = [Role(role, _PARAMETERS.get(role, "")) for role in _NOW]
+                return self.call(_Method(close, binding.match(close, roles)))
         return None
 
     def call(self, method: _Method, **values: object) -> Any:
@@ -224,15 +228,19 @@ class OwnNode(asyncio.DatagramProtocol):
             view = list(view)
             if all(isinstance(member, _NAME_TYPES) for member in view):
                 view = dict.fromkeys(map(self._name_of, view), True)
-        if not isinstance(view, Mapping) or any(type(it) is not bool for it in view.values()):
+        if not isinstance(view, Mapping) or any(type(flag) is not bool for flag in view.values()):
             raise rules.RESULT_TYPES.broken(Violation(_NO_NAMES, shown(view)))
-        return {self._host.name: True} | {self._name_of(it): view[it] for it in view}
+        return {self._host.name: True} | {self._name_of(member): view[member] for member in view}
 
     def _name_of(self, member: object) -> str:
         """Return the name of the host that a name or an address, with or without a port, means."""
-        text = str(member[0] if isinstance(member, tuple) else member).partition(":")[0]
-        names = self._network.names
-        return text if text in names else next((it for it in names if names[it] == text), text)
+        if isinstance(member, tuple):
+            member = member[0]
+        text = str(member).partition(":")[0]
+        addresses = self._network.names
+        if text in addresses:
+            return text
+        return next((name for name in addresses if addresses[name] == text), text)
 
     async def run(self) -> None:
         """Take part in the cluster until cancelled."""
@@ -271,13 +279,22 @@ class OwnNode(asyncio.DatagramProtocol):
         if self._has_ended:  # a killed node must not announce its departure from `close`
             return
         if self._features.max_datagram and isinstance(message, bytes | bytearray | str):
-            data = message.encode(errors="replace") if isinstance(message, str) else message
-            self._network.longest_bytes = max(self._network.longest_bytes, len(data))
+            self._network.longest_bytes = max(self._network.longest_bytes, _size_of(message))
         address = self._network.names.get(peer)
         if address is None or self._network.way(self._host.address, address).refuses:
             return
         envelope = Envelope.of(self._host.name, copy.deepcopy(message))
         self._network.send((self._host.address, _PORT), (address, _PORT), envelope)
+
+
+def _size_of(message: bytes | bytearray | str) -> int:
+    if isinstance(message, str):
+        return len(message.encode(errors="replace"))
+    return len(message)
+
+
+def _is_pair(item: object) -> bool:
+    return isinstance(item, tuple | list) and len(item) == 2 and isinstance(item[0], str)
 
 
 def _pairs(messages: Any) -> Collection[tuple[str, object]]:
@@ -286,9 +303,7 @@ def _pairs(messages: Any) -> Collection[tuple[str, object]]:
         return ()
     if isinstance(messages, Iterable) and not isinstance(messages, str | bytes):
         pairs = list(messages.items() if isinstance(messages, Mapping) else messages)
-        if all(
-            isinstance(it, tuple | list) and len(it) == 2 and isinstance(it[0], str) for it in pairs
-        ):
+        if all(map(_is_pair, pairs)):
             return pairs
     raise rules.RESULT_TYPES.broken(Violation(_NO_PAIRS, shown(messages)))
 
@@ -308,7 +323,8 @@ class _Store:
             raise MisfitError("an owned map needs set(key, value, ttl)")
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
-        given = value if "bytes" in self._set.roles.hint("value") else value.decode()
+        takes_bytes = "bytes" in self._set.roles.hint("value")
+        given = value if takes_bytes else value.decode()
         self._spread(self._node.call(self._set, key=key, value=given, ttl=ttl_s))
 
     def delete(self, key: str) -> None:
@@ -325,7 +341,9 @@ class _Store:
             if error.args != (key,):
                 raise
             return None
-        return value if value is None or isinstance(value, bytes) else str(value).encode()
+        if value is None or isinstance(value, bytes):
+            return value
+        return str(value).encode()
 
     def _spread(self, result: object) -> None:
         """Send the messages of a write, which may instead return a version or a flag."""

@@ -181,7 +181,7 @@ class Cluster:
         far = [host for host in self.hosts if host not in near]
         if far:
             self.impair(f"partition {_names(near)} from {_names(far)}")
-            self.world.network.part(*([host.address for host in it] for it in (near, far)))
+            self.world.network.part(_addresses(near), _addresses(far))
 
     def heal(self) -> None:
         """Remove all network failures."""
@@ -209,7 +209,9 @@ class Cluster:
     def delay(self, source: Host, target: Host, seconds: float) -> None:
         """Set the time that the datagrams from one node to another take."""
         self._note("delay", source.name, target.name, seconds)
-        failure = f"add {seconds:g} s of delay" if seconds > USUAL_DELAY_S else "end the delay"
+        failure = "end the delay"
+        if seconds > USUAL_DELAY_S:
+            failure = f"add {seconds:g} s of delay"
         self._link(source, target, failure).delay_s = seconds
         self.late_s = max(self.late_s, seconds)
 
@@ -219,7 +221,8 @@ class Cluster:
         self._note(verb, source.name, target.name, count)
         messages = "message" if count == 1 else f"{count} messages"
         link = self._link(source, target, f"{verb} the next {messages}")
-        link.lose, link.double = (0, count) if twice else (count, 0)
+        link.lose = 0 if twice else count
+        link.double = count if twice else 0
 
     def pause(self, host: Host) -> None:
         """Pause a host, if it is running."""
@@ -293,7 +296,7 @@ class Cluster:
         left_s = seconds
         network = self.world.network
         limit = self._features.max_rate * len(self.members)
-        while left_s > 0.001:
+        while left_s > 0.001:  # a smaller rest is a rounding error
             step_s = min(left_s, step_s)
             datagrams = network.datagrams
             sent_bytes = network.sent_bytes
@@ -304,7 +307,8 @@ class Cluster:
             work = self.world.loop.callbacks - callbacks if self._is_users else 0
             events = max(sent, work // _EVENT_CALLBACKS)
             costs.charge(1 + events + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
-            self._owed -= max(0, sent - limit) if limit else 0
+            if limit:
+                self._owed -= max(0, sent - limit)
             if self._owed < 0:
                 with rules.MAX_RATE:
                     raise Violation(
@@ -512,18 +516,20 @@ class Cluster:
 
     def _has_unnoticed_silence(self) -> bool:
         """Return whether an active node lists a member from which no news can reach it."""
-        network = self.world.network
         awake = [member for member in self.running if not member.host.is_paused]
-        for member in awake:
-            audible = [member]
-            for listener in audible:
-                for other in awake:
-                    link = network.way(other.host.address, listener.host.address)
-                    if other not in audible and not (link.is_cut or link.refuses):
-                        audible.append(other)
-            if seen_by(member) - {it.name for it in audible}:
-                return True
-        return False
+        return any(seen_by(member) - self._names_reaching(member, awake) for member in awake)
+
+    def _names_reaching(
+        self, member: SimulatedMember, awake: Sequence[SimulatedMember]
+    ) -> set[str]:
+        """Return the nodes whose news can reach a member, directly or through other nodes."""
+        reaching = [member]
+        for receiver in reaching:  # the list grows during the loop
+            for other in awake:
+                link = self.world.network.way(other.host.address, receiver.host.address)
+                if other not in reaching and not (link.is_cut or link.refuses):
+                    reaching.append(other)
+        return {other.name for other in reaching}
 
     @property
     def _stable_s(self) -> float:
@@ -543,7 +549,8 @@ class Cluster:
                 whole_s = self._now_s() + self._stable_s
                 self._watch(end_s)
                 if not self._may_be_split:
-                    rule = rules.REPLICATES if self.promises.has_writes else rules.CONVERGES
+                    has_writes = self.promises.has_writes
+                    rule = rules.REPLICATES if has_writes else rules.CONVERGES
                     self._demand(rule, lambda: self.promises.judge(self.running, whole_s))
                 else:
                     self.errors.raise_if_shutting_out(self.views(), self._stable_s)
@@ -631,6 +638,10 @@ class Cluster:
 
 def _names(hosts: Iterable[Host]) -> str:
     return ", ".join(host.name for host in hosts)
+
+
+def _addresses(hosts: Iterable[Host]) -> list[str]:
+    return [host.address for host in hosts]
 
 
 def seen_by(member: SimulatedMember) -> set[str]:

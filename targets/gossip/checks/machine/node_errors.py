@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 import enum
+import pathlib
 import traceback
 import weakref
 from collections.abc import Mapping
@@ -72,7 +73,15 @@ class Incident:
     def is_uncaught(self) -> bool:
         """Whether it has reached the event loop, or has ended a task that nothing has awaited."""
         task = None if self.task is None else self.task()
+        # asyncio clears this flag once anything has retrieved the task's exception.
         return self.route is Route.EVENT_LOOP or getattr(task, "_log_traceback", False)
+
+    @property
+    def is_due_to_network(self) -> bool:
+        """Whether an injected failure may cause it in a correct node."""
+        if self.is_rejection:
+            return self.is_provoked
+        return isinstance(self.error, OF_THE_NETWORK)
 
     @property
     def summary(self) -> str:
@@ -80,13 +89,15 @@ class Incident:
         kind = type(self.error).__name__
         if self.is_rejection:
             return f"a node rejects a peer's message with {kind}"
-        return f"a node raises {kind}" + (" on a peer's message" if self.sender else "")
+        if self.sender:
+            return f"a node raises {kind} on a peer's message"
+        return f"a node raises {kind}"
 
     def __str__(self) -> str:
         verb = "catches" if self.route is Route.HANDLER else "raises"
         text = f"{self.node} {verb} {of_exception(self.error)}"
         if self.line is not None:
-            text += f" ({self.line.file.rpartition('/')[2]}:{self.line.line})"
+            text += f" ({pathlib.PurePath(self.line.file).name}:{self.line.line})"
         if self.sender:
             text += f" on the message {shown(self.message)} from {self.sender}"
         return text
@@ -130,8 +141,14 @@ class NodeErrors:
         now_s = self._world.loop.time()
         names = {address: name for name, address in self._world.network.names.items()}
         arrival = _handled_message(error, life, now_s)
-        sender = "" if arrival is None else names.get(arrival.source, arrival.source)
-        has_message = arrival is not None or any(it.time_s == now_s for it in life.arrivals)
+        if arrival is None:
+            sender = ""
+            message = None
+            has_message = any(candidate.time_s == now_s for candidate in life.arrivals)
+        else:
+            sender = names.get(arrival.source, arrival.source)
+            message = content_of(arrival.data)
+            has_message = True
         incident = self._incidents[id(error)] = Incident(
             error=error,
             route=route,
@@ -139,7 +156,7 @@ class NodeErrors:
             life=life,
             node=names.get(life.address, life.address),
             sender=sender,
-            message=None if arrival is None else content_of(arrival.data),
+            message=message,
             time_s=now_s,
             is_rejection=has_message and self._code.rejection(error) is not None,
             is_provoked=self.is_disturbed or STRANGER in (sender, names.get(life.address)),
@@ -186,38 +203,46 @@ class NodeErrors:
 
     def raise_unnoticed(self) -> None:
         """Raise an exception that has ended a background task, and is no rejection."""
-        for incident in [*self._incidents.values()] if self.judges else ():
+        if not self.judges:
+            return
+        for incident in self._all():
             is_expected = incident.is_rejection or isinstance(incident.error, OF_THE_NETWORK)
             if incident.is_uncaught and not is_expected:
                 raise incident.error
 
     def note_agreement(self) -> None:
         """Record that the cluster has converged in spite of all incidents so far."""
-        self._harmless.update(incident.site for incident in [*self._incidents.values()])
+        self._harmless.update(incident.site for incident in self._all())
         self._agreed_s = self._world.loop.time()
 
     def remark(self) -> None:
         """Add the rejections that no injected failure explains to the summary of the run."""
         texts = {
-            f"histories in which {it.summary}, at {it.line.module}:{it.line.line}"
-            for it in [*self._incidents.values()]
-            if it.is_rejection and not it.is_provoked and it.line is not None
+            f"histories in which {incident.summary}, at {incident.line.module}:{incident.line.line}"
+            for incident in self._all()
+            if incident.is_rejection and not incident.is_provoked and incident.line is not None
         }
         for text in sorted(texts):
             remarks.remark(text)
 
+    def _all(self) -> list[Incident]:
+        """Return a copy, because the garbage collector may report a failed task at any time."""
+        return [*self._incidents.values()]
+
     def _current(self) -> list[Incident]:
         """Return the incidents of the running members, latest first."""
-        latest_first = reversed([*self._incidents.values()])
-        return [it for it in latest_first if not it.life.is_dead and it.node != STRANGER]
+        return [
+            incident
+            for incident in reversed(self._all())
+            if not incident.life.is_dead and incident.node != STRANGER
+        ]
 
     def _recent(self) -> list[Incident]:
         """Return the incidents since the last agreement that the network does not explain."""
         return [
-            it
-            for it in self._current()
-            if it.time_s >= self._agreed_s
-            and not (it.is_provoked if it.is_rejection else isinstance(it.error, OF_THE_NETWORK))
+            incident
+            for incident in self._current()
+            if incident.time_s >= self._agreed_s and not incident.is_due_to_network
         ]
 
     def raise_if_shutting_out(self, views: Views, within_s: float) -> None:
@@ -231,21 +256,29 @@ class NodeErrors:
 
     def _shutting_out(self, views: Views) -> Incident | None:
         """Return an incident on a message from a running member that its receiver misses."""
-        for it in self._recent():
-            if it.sender in views and it.node in views and it.sender not in views[it.node]:
-                return it
+        for incident in self._recent():
+            are_running = incident.sender in views and incident.node in views
+            if are_running and incident.sender not in views[incident.node]:
+                return incident
         return None
 
     def behind(self, views: Views) -> Incident | None:
         """Return the incident that best explains a broken rule, or None if none fits it."""
         # A task that serves the node for life ends once, unlike the tasks for single messages.
-        ended = [it for it in self._current() if it.task is not None and it.is_uncaught]
-        fatal = [it for it in ended if not it.is_repeated]
-        unusual = [it for it in self._recent() if it.site not in self._harmless]
+        fatal = [
+            incident
+            for incident in self._current()
+            if incident.task is not None and incident.is_uncaught and not incident.is_repeated
+        ]
+        unusual = [incident for incident in self._recent() if incident.site not in self._harmless]
         if stopped := set[str]().union(*views.values()) - views.keys():
             # Of all rejections, only that of a farewell explains why a member stays listed.
-            unusual = [it for it in unusual if not it.is_rejection or it.sender in stopped]
-        unusual.sort(key=lambda it: it.is_rejection)
+            unusual = [
+                incident
+                for incident in unusual
+                if not incident.is_rejection or incident.sender in stopped
+            ]
+        unusual.sort(key=lambda incident: incident.is_rejection)  # accidents come first
         return self._shutting_out(views) or next(iter([*unusual, *fatal]), None)
 
 
@@ -257,7 +290,8 @@ def _handled_message(error: Exception, life: Life, now_s: float) -> Arrival | No
     latest = life.arrivals[-1] if life.arrivals else None
     if latest is not None and isinstance(latest.data, Envelope):  # `receive` gets it at once
         return latest if latest.time_s == now_s else None
-    variables = (value for it in rejections.frames_of(error) for value in it.f_locals.values())
+    frames = rejections.frames_of(error)
+    variables = (value for frame in frames for value in frame.f_locals.values())
     held = [value for value in variables if issubclass(type(value), bytes)]
     identities = {*map(id, held)}
     for arrival in reversed(life.arrivals):
@@ -266,4 +300,5 @@ def _handled_message(error: Exception, life: Life, now_s: float) -> Arrival | No
     fresh = [arrival for arrival in life.arrivals if arrival.time_s == now_s]
     longest = max(held, key=len, default=b"")  # a stream's reader returns a copy of a part
     fresh = [arrival for arrival in fresh if longest in arrival.data] or fresh
-    return fresh[-1] if len({arrival.source for arrival in fresh}) == 1 else None
+    senders = {arrival.source for arrival in fresh}
+    return fresh[-1] if len(senders) == 1 else None

@@ -1,4 +1,8 @@
-"""The state machine for the user's node, whose simulated seconds cost far more than our own."""
+"""The state machine for the user's node, whose simulated seconds cost far more than our own.
+
+Most histories are therefore *brief*. They wait until a failure is noticed, and not for the declared
+timeouts, and end once the nodes have agreed for a few ticks. The deadlines are the same for all.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +16,7 @@ from fuzzfarm.targets.gossip.checks.machine.steps import (
     OLD_SEEDS,
     PAST_DEADLINES,
     PAST_DETECTION,
+    SEEDS,
     THOROUGH_SEEDS,
 )
 from fuzzfarm.targets.toolkit import revisions
@@ -41,12 +46,12 @@ def _weighted(weights: dict[T, int]) -> st.SearchStrategy[T]:
 
 
 _BRIEF: Final = _Kind("brief", range(THOROUGH_SEEDS, OLD_SEEDS))
-_ANY_LONG: Final = _Kind("any but brief", range(100))
+_ANY_LONG: Final = _Kind("any but brief", range(SEEDS))
 _KINDS: Final = _weighted(
     {
         _BRIEF: 34,
         _Kind("patient", range(THOROUGH_SEEDS, OLD_SEEDS)): 3,
-        _Kind("old", range(OLD_SEEDS, 100)): 2,
+        _Kind("old", range(OLD_SEEDS, SEEDS)): 2,
         _Kind("thorough", range(THOROUGH_SEEDS)): 1,
     }
 )
@@ -69,7 +74,8 @@ class OwnCluster(WorstOrders):
         kind = _ANY_LONG if self.is_trial else data.draw(_KINDS)
         self.is_brief = kind is _BRIEF
         count = data.draw(_SIZES)
-        seed = kind.seeds[data.draw(st.integers(0, 99)) % len(kind.seeds)]
+        position = data.draw(st.integers(0, SEEDS - 1))
+        seed = kind.seeds[position % len(kind.seeds)]
         self.damage_seed = data.draw(st.integers(0, 2**16))
         self.begin(count, seed)
 

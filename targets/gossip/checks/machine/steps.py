@@ -22,6 +22,8 @@ KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
 SIZES: Final = (2, 3, 4, 5, *(2, 2, 3) * 6)
 """The sizes of clusters. Most are small, because traffic grows with the square of the size."""
+SEEDS: Final = 100
+"""The number of seeds of the world. A seed also decides the kind of history."""
 THOROUGH_SEEDS: Final = 10
 """The seeds below this number make a thorough history, which is one in ten."""
 OLD_SEEDS: Final = 75
@@ -50,7 +52,7 @@ class Membership(FaultRules[Cluster]):
 
     @initialize(
         count=st.integers(2, len(SIZES) + 1).map(lambda number: SIZES[number - 2]),
-        seed=st.integers(0, 10 * THOROUGH_SEEDS - 1),
+        seed=st.integers(0, SEEDS - 1),
     )
     def begin(self, count: int, seed: int) -> None:
         """Start a small cluster and wait until it converges."""
