@@ -42,6 +42,7 @@ RUNS: Final = "runs"
 """The operation that counts the calls of the due job's callback so far."""
 EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
 DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
+"""The intervals and delays. As by its expression, the other job is not due within a plan."""
 _TICK: Final = Operation("run_due")
 _CLOSE: Final = Operation("close")
 
@@ -83,7 +84,9 @@ def contest_of(parts: OwnParts, shape: Shape) -> Contest:
     def spelled(operation: Operation) -> str:
         if operation.name == RUNS:
             return f"counting the runs of {DUE_JOB!r}"
-        name = shape.life.closing if operation == _CLOSE else parts.names[operation.name]
+        if operation == _CLOSE:
+            return f"{shape.life.closing}()"
+        name = parts.names[operation.name]
         return f"{name}({', '.join(map(repr, operation.arguments))})"
 
     return Contest(
@@ -116,8 +119,11 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
         plan = dataclasses.replace(plan, second=second)
     plan = plan.mapped(supported)
     counting = [_TICK] if "run_due" in parts.names else []
-    counting += [Operation(RUNS)] if shape.has_callbacks else []
-    after = [*counting, *([Operation(REOPEN)] if parts.features.persistent else [])]
+    if shape.has_callbacks:
+        counting.append(Operation(RUNS))
+    after = [*counting]
+    if parts.features.persistent:
+        after.append(Operation(REOPEN))
     after += [Operation(WAIT, (2 * DUE_S,)), *counting, Operation("remove", (OTHER_JOB,))]
     if _CLOSE in (*plan.first, *plan.second):
         after = [operation for operation in counting if operation != _TICK]
@@ -164,16 +170,23 @@ class _Scheduler:
             self.instance.is_open = False
             return life_cycle.bound(self.instance.value, self.instance.life.closing)
         call = self._scheduler.bound(operation.name, **_values_of(operation, self._timeline.time()))
-        return functools.partial(self._tick, call) if operation == _TICK else call
+        if operation == _TICK:
+            return functools.partial(self._tick, call)
+        return call
 
     def _tick(self, run_due: Callable[[], object]) -> object:
         async def awaited(result: Awaitable[object]) -> object:
             return self._summary(await result)
 
         result = run_due()
-        return awaited(result) if inspect.isawaitable(result) else self._summary(result)
+        if inspect.isawaitable(result):
+            return awaited(result)
+        return self._summary(result)
 
     def _summary(self, result: object) -> object:
         """Return a tick's result, or the number of runs in it. A generator is run to its end."""
-        result = list(result) if isinstance(result, Iterator) else result
-        return result if self._has_callbacks else len(self._scheduler.names_in(result))
+        if isinstance(result, Iterator):
+            result = list(result)
+        if self._has_callbacks:
+            return result
+        return len(self._scheduler.names_in(result))

@@ -36,8 +36,9 @@ def name_in(run: object) -> str:
     if isinstance(run, str):
         return ""
     if isinstance(run, tuple):
-        return next(f"run[{index}]" for index, it in enumerate(run) if isinstance(it, str))
-    return "run.name" if isinstance(getattr(run, "name", None), str) else "run.id"
+        return next(f"run[{index}]" for index, field in enumerate(run) if isinstance(field, str))
+    has_name = isinstance(getattr(run, "name", None), str)
+    return "run.name" if has_name else "run.id"
 
 
 class CallWriter:
@@ -51,7 +52,9 @@ class CallWriter:
     def creation(self, values: Mapping[str, Any]) -> str:
         """Return the call of the class."""
         code = self._parts.code
-        name = self.spelling.qualname.rpartition(".")[0] if code.owner else self.spelling.qualname
+        name = self.spelling.qualname
+        if code.owner:
+            name, _, _ = name.rpartition(".")
         arguments = self._arguments("create", code.owner or code.function, values, skip=0)
         if self._parts.shape is not None:
             arguments += self._parts.shape.life.spelled_arguments()
@@ -63,19 +66,22 @@ class CallWriter:
         name = self.spelling.qualname
         arguments = self._arguments("next_time", code.function, values, skip=int(code.is_method))
         if code.is_method:
-            name = f"{self.creation(values)}.{name.rpartition('.')[2]}"
+            _, _, method = name.rpartition(".")
+            name = f"{self.creation(values)}.{method}"
         else:
             arguments += self._clock.fake.arguments
-        return f"{'await ' * self.spelling.is_awaited}{name}({', '.join(arguments)})"
+        call = f"{name}({', '.join(arguments)})"
+        return f"await {call}" if self.spelling.is_awaited else call
 
     def method(self, operation: str, values: Mapping[str, Any]) -> str:
         """Return the call of a method of the variable `scheduler`."""
         name = self._parts.names[operation]
         function = getattr(self._parts.code.function, name)
-        call = (
-            f"scheduler.{name}({', '.join(self._arguments(operation, function, values, skip=1))})"
-        )
-        return f"await {call}" if inspect.iscoroutinefunction(function) else call
+        arguments = self._arguments(operation, function, values, skip=1)
+        call = f"scheduler.{name}({', '.join(arguments)})"
+        if inspect.iscoroutinefunction(function):
+            return f"await {call}"
+        return call
 
     def _arguments(
         self, operation: str, function: Any, values: Mapping[str, Any], *, skip: int
@@ -84,8 +90,10 @@ class CallWriter:
         roles = self._parts.calls[operation]
         if not roles.assigned:
             return []
-        method = self._parts.shape.methods.get(operation) if self._parts.shape else None
-        unit = None if method is None else method.unit
+        shape = self._parts.shape
+        unit = None
+        if shape is not None and operation in shape.methods:
+            unit = shape.methods[operation].unit
         given = converted(values, roles, self._parts.form, unit)
         order = [*signatures.signature(function).parameters][skip:]
         words = []
@@ -116,4 +124,6 @@ class CallWriter:
             return repr(value)
         if role in ("now", "due"):
             return number_literal(values[role], value)
-        return literal(value) if isinstance(value, str) else f'ZoneInfo("{value}")'
+        if isinstance(value, str):
+            return literal(value)
+        return f'ZoneInfo("{value}")'

@@ -79,7 +79,9 @@ class VariableClock:
         """The statements that follow them."""
 
     def _assignment(self, name: str) -> list[str]:
-        return [f"{name} = {time_literal(moment_of(self._now_s))}"] if self._has_variable else []
+        if not self._has_variable:
+            return []
+        return [f"{name} = {time_literal(moment_of(self._now_s))}"]
 
     def advance(self, now_s: float) -> list[str]:
         """Return the statements that move the clocks which the code reads."""
@@ -94,8 +96,10 @@ class VariableClock:
         return []
 
     def _passing(self, _seconds: float) -> list[str]:
-        moving = [f'frozen.move_to("{text_of(self._now_s)}")'] if self._use.reads_dates else []
-        return [*self._assignment("now"), *moving]
+        lines = self._assignment("now")
+        if self._use.reads_dates:
+            lines.append(f'frozen.move_to("{text_of(self._now_s)}")')
+        return lines
 
 
 class TimerClock(VariableClock):
@@ -114,9 +118,9 @@ class TimerClock(VariableClock):
         else:
             self.variables.append("clock = ThreadClock()")
             definition = _THREAD_CLOCK
-            self.definitions = (
-                definition if use.reads_dates else definition.replace(_MOVING_DATES, ""),
-            )
+            if not use.reads_dates:
+                definition = definition.replace(_MOVING_DATES, "")
+            self.definitions = (definition,)
             patches |= _THREAD_PATCHES
             for name in sorted(use.waits):
                 if name == "time.sleep":
@@ -135,7 +139,9 @@ class TimerClock(VariableClock):
 
     def settling(self) -> list[str]:
         """Return a wait that is too short to move a date."""
-        return ["await asyncio.sleep(1e-8)" if self.has_virtual_loop else "clock.advance(0)"]
+        if self.has_virtual_loop:
+            return ["await asyncio.sleep(1e-8)"]
+        return ["clock.advance(0)"]
 
     def _passing(self, seconds: float) -> list[str]:
         call = "await asyncio.sleep" if self.has_virtual_loop else "clock.advance"
@@ -144,4 +150,5 @@ class TimerClock(VariableClock):
 
 def clock_for(parts: OwnParts, use: ClockUse, begin_s: float) -> VariableClock:
     """Return the clock of a script that begins at this time."""
-    return (TimerClock if parts.has_timers else VariableClock)(parts, use, begin_s)
+    kind = TimerClock if parts.has_timers else VariableClock
+    return kind(parts, use, begin_s)

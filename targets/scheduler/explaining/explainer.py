@@ -13,7 +13,13 @@ from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
 from fuzzfarm.targets.scheduler.explaining import races, writing
 from fuzzfarm.targets.scheduler.explaining.observing import observe
-from fuzzfarm.targets.scheduler.explaining.reducing import HOURLY, PLAIN_START_S, job_of, reduced
+from fuzzfarm.targets.scheduler.explaining.reducing import (
+    DUE_START_S,
+    HOURLY,
+    PLAIN_START_S,
+    job_of,
+    reduced,
+)
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
@@ -47,7 +53,8 @@ def assess(failed: FailedCase) -> Assessment | None:
 
 
 def _culprit(failed: FailedCase) -> str:
-    return failed.facts.culprit if isinstance(failed.facts, Verdict) else ""
+    facts = failed.facts
+    return facts.culprit if isinstance(facts, Verdict) else ""
 
 
 def explain(failed: FailedCase) -> Explanation | None:
@@ -65,16 +72,20 @@ def explain(failed: FailedCase) -> Explanation | None:
     needs: tuple[str, ...] = ()
     if can_replay(error):
         story, error = reduced(parts, log.operations, error)
-        needs = (culprit,) if (culprit := _culprit(failed)) else tuple(dict.fromkeys(_needs(story)))
+        culprit = _culprit(failed)
+        needs = (culprit,) if culprit else tuple(dict.fromkeys(_needs(story)))
+    elif parts.next_time is None:
+        story = log.operations
     else:
-        story = log.operations if parts.next_time is None else log.operations[-1:]
+        story = log.operations[-1:]
     expected, script = writing.written(parts, story, error)
+    timed = [operation for operation in story if operation.name != "wait"]
     return Explanation(
         function=function,
         expected=expected,
         needs=needs,
         script=script,
-        replay=functools.partial(observe, parts, [it for it in story if it.name != "wait"]),
+        replay=functools.partial(observe, parts, timed),
     )
 
 
@@ -98,18 +109,24 @@ def _needs(story: Sequence[Operation]) -> Iterator[str]:
     for expression, _ in jobs:
         if expression != HOURLY:
             yield from _needs_of_expression(expression)
-    for name, arguments in story:
-        if name in ("create", "next_time") and arguments[0] != PLAIN_START_S:
-            is_plain = arguments[0] == PLAIN_START_S - 30
-            yield "a start at a due time" if is_plain else "a particular date"
-        if name == "wait" and arguments[0] != "now" and arguments[1] % 60 == 0:
-            yield "a call exactly at a due time"
+    yield from _needs_of_times(story)
+
+
+def _needs_of_times(story: Sequence[Operation]) -> Iterator[str]:
+    for operation in story:
+        match operation:
+            case ("create" | "next_time", (at_s, *_)) if at_s != PLAIN_START_S:
+                yield "a start at a due time" if at_s == DUE_START_S else "a particular date"
+            case ("wait", (anchor, delay_s)) if anchor != "now" and delay_s % 60 == 0:
+                yield "a call exactly at a due time"
 
 
 def _needs_of_expression(expression: str) -> Iterator[str]:
     for field, text in zip(RANGES, expression.split(), strict=True):
-        if text != "*":
-            yield "a list" if "," in text else kind_of(text) or f"the {field} field"
+        if "," in text:
+            yield "a list"
+        elif text != "*":
+            yield kind_of(text) or f"the {field} field"
 
 
 EXPLAINER: Final = Explainer(assess, explain)

@@ -61,14 +61,16 @@ class NextTimeWriter:
         example = self._example
         times = [*self._right_times(*story[-1].arguments)]
         result = call
-        answers = [self._answer(it, after_s, example) for it in times]
+        answers = [self._answer(moment, after_s, example) for moment in times]
         if isinstance(example, datetime.datetime) and example.tzinfo and zone != "UTC":
             # Around a clock change, `==` on two times says nothing about their instants.
-            result = f"({call}).timestamp()" if call.startswith("await") else f"{call}.timestamp()"
+            operand = f"({call})" if call.startswith("await") else call
+            result = f"{operand}.timestamp()"
             answers = [f"{answer}.timestamp()" for answer in answers]
-        relation = f"== {answers[0]}" if len(answers) == 1 else f"in ({', '.join(answers)})"
+        listed = ", ".join(answers)
+        relation = f"== {listed}" if len(answers) == 1 else f"in ({listed})"
         return Ending(
-            " or ".join(text_of(it.timestamp(), zone) for it in times),
+            " or ".join(text_of(moment.timestamp(), zone) for moment in times),
             Step(call, story_scripts.outcome_of(made)),
             [f"answer = {result}", f"assert answer {relation}"],
         )

@@ -57,7 +57,7 @@ def values_of(operation: Operation) -> dict[str, Any]:
     values: dict[str, Any] = {"now": moment_of(at_s), "zone": "UTC"}
     values |= zip(_ARGUMENTS.get(operation.name, ("name",)), rest, strict=False)
     if operation.name == "add_once":
-        values["due"] = moment_of(due_time(at_s, rest[1]), rest[2])
+        values["due"] = moment_of(due_time(at_s, values["delay_s"]), values["zone"])
     return values
 
 
@@ -151,4 +151,5 @@ def _watching(parts: OwnParts) -> Iterator[Outcome]:
     ):
         yield outcome
     outcome.calls = [*made]
-    outcome.line = (raising_line(made[-1].value, modules) if made else None) or tracer.found
+    raised = raising_line(made[-1].value, modules) if made else None
+    outcome.line = raised or tracer.found

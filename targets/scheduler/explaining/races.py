@@ -35,7 +35,8 @@ class _Scripting:
         now_s = concurrent.BEGIN_S
         story = [Operation("create", (concurrent.BEGIN_S,))]
         for operation in operations:
-            now_s += operation.arguments[0] if operation.name == WAIT else 0
+            if operation.name == WAIT:
+                now_s += operation.arguments[0]
             story.append(_at(now_s, operation))
         self._writer = StoryWriter(parts, story)
         self._waiting = iter(story[1:])
@@ -53,8 +54,10 @@ class _Scripting:
         if operation.name == WAIT:
             return self._writer.clock.advance(step.arguments[0])
         if operation.name == concurrent.RUNS:
-            settling = ["await asyncio.sleep(0)"] if self._parts.is_asynchronous else []
-            return [*settling, f"{self._runs.callback(concurrent.DUE_JOB)}.call_count"]
+            count = f"{self._runs.callback(concurrent.DUE_JOB)}.call_count"
+            if self._parts.is_asynchronous:  # a callback may run in a task of its own
+                return ["await asyncio.sleep(0)", count]
+            return [count]
         call = self._runs.call(step)
         if operation.name == "run_due" and not self._has_callbacks:
             call = f"len({call})"

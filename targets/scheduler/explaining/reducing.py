@@ -21,7 +21,7 @@ from fuzzfarm.targets.scheduler.checks.due.machines import machine
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import Runs
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import has_date, schedule_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Features, Parts
 from fuzzfarm.targets.toolkit import same_failure
 
@@ -29,6 +29,8 @@ T = TypeVar("T")
 
 MOST_REPLAYS: Final = 150
 PLAIN_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 30))
+DUE_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 0))
+"""The plain start for a bug that needs a job to be added exactly at a due time."""
 _PLAIN_DELAYS_S: Final = (1, 0, 61, 60, 121, 120, 601)
 """The seconds after a due time. A tick at the exact time is only kept if the bug needs it."""
 _PLAIN_LENGTHS_S: Final = (60, 600, 3600, 86_400)
@@ -36,7 +38,6 @@ _EVERY_MINUTE: Final = "* * * * *"
 HOURLY: Final = "30 * * * *"
 """The plain expression for a bug that needs minutes in which the job is not due."""
 _AFTER_LEAP_DAY_S: Final = calendar.timegm((2024, 3, 1, 0, 0, 0))
-_LEAP_YEAR: Final = 2024
 _ADDING: Final = (*ADDING, "add_invalid")
 _STEPS: Final = {
     "add": "add_job",
@@ -75,15 +76,19 @@ def reduced(
     reduction = Reduction(operations, replay, lambda _: 1, MOST_REPLAYS)
     # These two often make most other steps needless.
     if not reduction.accepts(operations[-1:]):
-        any(map(reduction.accepts, _with_one_job(operations)))
-    story = reduction.run(lambda it: _variants(parts.features, it))
+        for of_one_job in _with_one_job(operations):
+            if reduction.accepts(of_one_job):
+                break
+    story = reduction.run(lambda current: _variants(parts.features, current))
     return story, errors[tuple(story)]
 
 
 def _play(state: Runs | NextTimes, story: Sequence[Operation]) -> None:
     """Make the calls of a story, except for those that are not valid at their turn."""
     if isinstance(state, NextTimes):
-        for kind, (after_s, state.expression, state.zone) in story:
+        for kind, (after_s, expression, zone) in story:
+            state.expression = expression
+            state.zone = zone
             if kind == "next_invalid":
                 state.check_invalid(after_s, state.expression)
             else:
@@ -143,7 +148,8 @@ def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 
 def _is_plain(story: Sequence[Operation]) -> bool:
-    timings = {arguments[2] for name, arguments in story if name in ADDING}
+    additions = (arguments for name, arguments in story if name in ADDING)
+    timings = {timing for _at_s, _job, timing, *_ in additions}
     return timings <= {_EVERY_MINUTE, HOURLY, 60, 3600} and story[0].arguments == (PLAIN_START_S,)
 
 
@@ -184,8 +190,9 @@ def _simpler_arguments(name: str, arguments: tuple[Any, ...]) -> Iterator[tuple[
     if name == "add_once":
         yield *arguments[:3], "UTC"
     if name in ("add_interval", "add_once"):
-        for length_s in _before(arguments[2], _PLAIN_LENGTHS_S):
-            yield tuple(replaced(arguments, 2, length_s))
+        at_s, job, length_s, *rest = arguments
+        for plain_s in _before(length_s, _PLAIN_LENGTHS_S):
+            yield at_s, job, plain_s, *rest
     if name in ("add_invalid", "next_invalid"):
         position = 2 if name == "add_invalid" else 1
         fields = arguments[position].split(" ")
@@ -202,9 +209,8 @@ def _with_simpler_times(story: list[Operation]) -> Iterator[list[Operation]]:
         elif name in ("create", "next_time", "next_invalid"):
             at_s, *rest = arguments
             rounded = (at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
-            for plain_s in _before(
-                at_s, (PLAIN_START_S, PLAIN_START_S - 30, _AFTER_LEAP_DAY_S, *rounded)
-            ):
+            starts_s = (PLAIN_START_S, DUE_START_S, _AFTER_LEAP_DAY_S, *rounded)
+            for plain_s in _before(at_s, starts_s):
                 yield replaced(story, index, Operation(name, (plain_s, *rest)))
 
 
@@ -213,13 +219,14 @@ def _with_first_names(story: list[Operation]) -> Iterator[list[Operation]]:
     for new, old in itertools.combinations(NAMES, 2):
         if old in used and new not in used:
             yield [
-                Operation(name, tuple(new if it == old else it for it in rest))
-                for name, rest in story
+                Operation(name, tuple(new if value == old else value for value in arguments))
+                for name, arguments in story
             ]
 
 
 def _before(current: T, simpler: Iterable[T]) -> Iterator[T]:
-    return itertools.takewhile(lambda it: it != current, simpler)
+    """Yield the values that are simpler than the current one, so that a reduction cannot cycle."""
+    return itertools.takewhile(lambda value: value != current, simpler)
 
 
 def _simpler_expressions(expression: str) -> Iterator[str]:
@@ -232,13 +239,10 @@ def _simpler_expressions(expression: str) -> Iterator[str]:
             simpler += [*terms, *(",".join(replaced(terms, at)) for at in range(len(terms)))]
         for at, term in enumerate(terms):
             span = term.partition("/")[0]
-            simpler += (",".join(replaced(terms, at, it)) for it in (*span.split("-"), span))
-        yield from (" ".join(replaced(fields, index, it)) for it in simpler if it != text)
+            simpler += (",".join(replaced(terms, at, part)) for part in (*span.split("-"), span))
+        yield from (" ".join(replaced(fields, index, field)) for field in simpler if field != text)
 
 
 def _has_days(expression: str, features: Features) -> bool:
     """Return whether an expression ever matches. The search of correct code may not end if not."""
-    schedule = schedule_of(expression, features)
-    return any(
-        min(schedule.days) <= calendar.monthrange(_LEAP_YEAR, it)[1] for it in schedule.months
-    )
+    return has_date(schedule_of(expression, features))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
@@ -23,6 +23,8 @@ from fuzzfarm.targets.toolkit.scripts import Step, indented
 
 _RUNS: Final = {0: "no run", 1: "one run"}
 ADDING_STEPS: Final = (*ADDING, "add_invalid")
+_MOST_LOOKS: Final = 5
+"""The number of waits in the sample of a scheduler with timers, which has run a job by then."""
 _SAMPLE_TIMING: Final[dict[str, tuple[Any, ...]]] = {
     "add": (SAMPLE, "UTC"),
     "add_interval": (SAMPLE_DELAY_S,),
@@ -43,12 +45,14 @@ class RunsWriter:
         self._may_have_run = False
         self.collects_errors = False
         """Whether a job that removes itself adds the exception of that call to `errors`."""
-        ticks = [] if self._shape.has_callbacks or parts.has_timers else sampled[2:]
+        _creation, _addition, *all_ticks = sampled
+        returns_runs = not (self._shape.has_callbacks or parts.has_timers)
+        ticks = all_ticks if returns_runs else []
         results = [tick.calls[0].value for tick in ticks]
         self._may_be_none = any(result is None for result in results)
         self._is_lazy = any(
             isinstance(tick.calls[0].value, Iterable) and not isinstance(tick.calls[0].value, list)
-            for tick in sampled[2:]
+            for tick in all_ticks
             if tick.calls
         )
         self._run = next((run for tick in ticks for run in _returned(tick)), None)
@@ -59,7 +63,10 @@ class RunsWriter:
         """Return a story that shows how the scheduler reports no run, and a run."""
         kind = next(operation for operation in ADDING if operation in parts.names)
         step = "run_due" if "run_due" in parts.names else "look"
-        delays_s = (0, *TICKS_S[kind][: 5 if parts.has_timers else None])
+        ticks_s = TICKS_S[kind]
+        if parts.has_timers:
+            ticks_s = ticks_s[:_MOST_LOOKS]
+        delays_s = (0, *ticks_s)
         return [
             Operation("create", (SAMPLE_S,)),
             Operation(kind, (SAMPLE_S, "a", *_SAMPLE_TIMING[kind])),
@@ -70,17 +77,12 @@ class RunsWriter:
         """Return the statements for an operation."""
         life = self._shape.life
         values = values_of(operation)
-        creation = [
-            f"scheduler = {self._calls.creation(values)}"
-            if operation.name in ("create", "reopen")
-            else "",
-            *life.spelled_opening(self._instance, "scheduler"),
-        ]
         closing = life.spelled_closing(self._instance, "scheduler")
         match operation:
             case ("create", _):
-                return "\n".join(creation)
+                return "\n".join(self._creation(values))
             case ("reopen", (_, is_closed)):
+                creation = self._creation(values)
                 return "\n".join([*closing, *creation] if is_closed else creation)
             case ("close", _):
                 return "\n".join(closing)
@@ -89,6 +91,10 @@ class RunsWriter:
             case ("run_due", _):
                 return self._tick(self._calls.method("run_due", values))
         return self._calls.method(operation.name, values)
+
+    def _creation(self, values: Mapping[str, Any]) -> list[str]:
+        opening = self._shape.life.spelled_opening(self._instance, "scheduler")
+        return [f"scheduler = {self._calls.creation(values)}", *opening]
 
     def _tick(self, call: str) -> str:
         if self._run is not None and self._may_be_none:
@@ -104,7 +110,7 @@ class RunsWriter:
             return [Step(f"jobs = collections.defaultdict({mock})")]
         if operation.name not in ADDING_STEPS:
             return []
-        name = operation.arguments[1]
+        _, name, *_ = operation.arguments
         method = operation.name.removesuffix("_invalid")
         is_known = name in self._callbacks
         behavior = self._callbacks.get(name)
@@ -130,7 +136,7 @@ class RunsWriter:
         call = self.call(operation)
         if operation.name in ("create", "reopen", "close"):
             return [*map(Step, call.splitlines())]
-        is_past = operation.name == "add_once" and operation.arguments[2] <= 0
+        is_past = operation.name == "add_once" and values_of(operation)["delay_s"] <= 0
         is_rejected = operation.name in ADDING and isinstance(outcome.calls[0].value, Exception)
         if operation.name == "add_invalid" or is_past or is_rejected:
             return [Step(_suppressing(call))]
@@ -180,13 +186,17 @@ class RunsWriter:
         if story[-1].name == "look":
             return Ending(f"{expected} by then", Step(count, str(outcome.totals[name])), check)
         if self._shape.has_callbacks:
-            before = [Step(f"{self.callback(name)}.reset_mock()")] if self._may_have_run else []
+            before = []
+            if self._may_have_run:
+                before.append(Step(f"{self.callback(name)}.reset_mock()"))
             before += self.steps(story[-1], outcome)
             return Ending(expected, Step(count, str([*outcome.runs].count(name))), check, before)
         call = self.call(story[-1])
         runs = repr([*outcome.runs])
-        within = _within(f"runs.count({literal(name)})", fewest, most)
-        assertion = f"assert {within if most else f'{literal(name)} not in runs'}"
+        condition = f"{literal(name)} not in runs"
+        if most:
+            condition = _within(f"runs.count({literal(name)})", fewest, most)
+        assertion = f"assert {condition}"
         if outcome.ticks == 1:
             return Ending(expected, Step(call, runs), [f"runs = {call}", assertion])
         ticks = [Step("runs = []"), Step(_repeated(f"runs += {call}", outcome.ticks))]
@@ -204,8 +214,10 @@ def _repeated(tick: str, count: int) -> str:
 
 def _returned(tick: Outcome) -> list[object]:
     """Return the objects that a tick has returned for its runs."""
-    items = tick.calls[1].value if len(tick.calls) > 1 else []
-    return items if isinstance(items, list) and tick.runs else []
+    if not tick.runs or len(tick.calls) <= 1:
+        return []
+    items = tick.calls[1].value  # the second call has read the tick's result into a list
+    return items if isinstance(items, list) else []
 
 
 def _words(fewest: int, most: int | None) -> str:
@@ -220,4 +232,6 @@ def _within(count: str, fewest: int, most: int | None) -> str:
         return f"{count} >= {fewest}"
     if fewest == most:
         return f"{count} == {most}"
-    return f"{fewest} <= {count} <= {most}" if fewest else f"{count} <= {most}"
+    if fewest == 0:
+        return f"{count} <= {most}"
+    return f"{fewest} <= {count} <= {most}"

@@ -36,7 +36,8 @@ class StoryWriter:
         kind = RunsWriter if parts.next_time is None else NextTimeWriter
         # The sample adds the clocks that the story does not reach, but that it would after a fix.
         sample = kind.sample(parts)
-        outcomes, self._use = observe(parts, [*sample, *story[: -1 if hangs else None]])
+        repeatable = story[:-1] if hangs else story
+        outcomes, self._use = observe(parts, [*sample, *repeatable])
         sampled = outcomes[: len(sample)]
         self.outcomes = outcomes[len(sample) :]
         self.clock = clock_for(parts, self._use, story[0].arguments[0])
@@ -74,7 +75,7 @@ class StoryWriter:
         if self._use.has_other_clock and not self._use.parameters:
             return None
         if parts.has_timers and parts.has_threads and parts.is_asynchronous:
-            return None
+            return None  # a script has a fake clock for an event loop or for threads, not for both
         return Story(
             imports=[*self.calls.spelling.imports, *IMPORTS, *imports],
             definitions=[*self.clock.definitions, *definitions],

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import calendar
 import functools
 import re
 from typing import Final
@@ -13,7 +12,6 @@ from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE
 from fuzzfarm.targets.scheduler.inputs import invalid_fragments, portable_expressions
 from fuzzfarm.targets.scheduler.interface import Features, Parts
 
-_LEAP_YEAR: Final = 2024
 _MOST_DIGITS: Final = 4
 """A parser may expand a range before it tests the bounds, which is slow only for huge numbers."""
 _FRAGMENTS: Final = st.sampled_from([text for text in invalid_fragments.WRONG if len(text) < 30])
@@ -28,7 +26,9 @@ def is_used(data: st.DataObject, parts: Parts) -> bool:
     Half of them do if `validates` asks for them, so that a short trial of it means something.
     """
     drawn = data.draw(st.integers(1, 1 if parts.rejections is None else _ONE_IN))
-    return drawn > _ONE_IN // 2 if parts.features.validates else drawn == _ONE_IN
+    if parts.features.validates:
+        return drawn > _ONE_IN // 2
+    return drawn == _ONE_IN
 
 
 @functools.cache
@@ -46,11 +46,14 @@ def is_impossible(expression: str) -> bool:
     (True, False)
     """
     found = re.fullmatch(r"[-*/,0-9]+ [-*/,0-9]+ (3[01]) ([0-9,]+) \*", expression)
-    return found is not None and {*found[2].split(",")} <= {*_months_without(int(found[1]))}
+    if found is None:
+        return False
+    day, months = found.groups()
+    return {*months.split(",")} <= {*_months_without(int(day))}
 
 
 def _months_without(day: int) -> list[str]:
-    return [str(month) for month in range(1, 13) if calendar.monthrange(_LEAP_YEAR, month)[1] < day]
+    return [str(month) for month in range(1, 13) if portable_expressions.last_day_of(month) < day]
 
 
 @st.composite
@@ -93,4 +96,6 @@ def _with_fragment(draw: st.DrawFn) -> str:
 
 @st.composite
 def _with_other_length(draw: st.DrawFn) -> str:
-    return " ".join((draw(_VALID) * 2)[: draw(st.sampled_from((4, 6, 0, 1, 3, 8)))])
+    fields = draw(_VALID) * 2
+    count = draw(st.sampled_from((4, 6, 0, 1, 3, 8)))
+    return " ".join(fields[:count])

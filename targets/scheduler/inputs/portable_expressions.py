@@ -41,6 +41,7 @@ ZONES: Final = (
 END_S: Final = calendar.timegm((2090, 1, 1, 0, 0, 0))
 """The time that the clock does not pass, because some libraries end with the year 2099."""
 _YEAR: Final = 2024
+"""A leap year, in which each month has its greatest length."""
 _BEGIN_S: Final = calendar.timegm((_YEAR, 1, 1, 0, 0, 0))
 _DAY_S: Final = 86_400
 _RESTRICTED: Final = st.sampled_from((False, False, True))
@@ -87,18 +88,28 @@ def _expressions(draw: st.DrawFn, features: Features) -> str:
     if fields["day"] != "*" and draw(_RESTRICTED):
         # Independent fields rarely select just the last day of a month.
         month = draw(_MONTHS_OF_EACH_LENGTH)
-        fields.update(day=str(calendar.monthrange(_YEAR, month)[1]), month=str(month))
-    if fields["day"] != "*" != fields["weekday"]:
+        fields.update(day=str(last_day_of(month)), month=str(month))
+    if fields["day"] != "*" and fields["weekday"] != "*":
         fields["month"] = "*"  # a date falls on a given weekday too rarely
         schedule = schedule_of(" ".join(fields.values()), features)
         # Dialects disagree on whether a field with a star, or with every value, is restricted.
         is_full = len(schedule.days) == 31 or len(schedule.weekdays) == 7
         if is_full or "*" in fields["day"] + fields["weekday"]:
             fields["day"] = "*"
-    schedule = schedule_of(" ".join(fields.values()), features)
-    if all(min(schedule.days) > calendar.monthrange(_YEAR, it)[1] for it in schedule.months):
+    if not has_date(schedule_of(" ".join(fields.values()), features)):
         fields["month"] = "*"
     return " ".join(fields.values())
+
+
+def has_date(schedule: DueTimes) -> bool:
+    """Return whether any of a schedule's months has one of its days."""
+    return any(min(schedule.days) <= last_day_of(month) for month in schedule.months)
+
+
+def last_day_of(month: int) -> int:
+    """Return the greatest number of days that a month can have."""
+    _, days = calendar.monthrange(_YEAR, month)
+    return days
 
 
 @functools.cache

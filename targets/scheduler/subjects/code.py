@@ -16,7 +16,6 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import uncalled_methods
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
@@ -63,7 +62,8 @@ class OwnParts(Parts):
 def adapt(sampler: Sampler) -> Parts:
     """Return the user's code as a subject."""
     features = sampler.code.features(Features)
-    shapes = _schedulers if inspect.isclass(sampler.code.function) else _functions
+    is_scheduler = inspect.isclass(sampler.code.function)
+    shapes = _schedulers if is_scheduler else _functions
     # Only the first counts, because samples may pass with a form that the hints no longer name.
     parts = sampler.choose(itertools.islice(shapes(sampler, features), 1))
     for trait in _METHOD_TRAITS:
@@ -102,7 +102,9 @@ def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] |
     if not (validates or parts.features.validates):
         return None
     # A caller that catches ValueError cannot tell the one of `int("x")` from a deliberate one.
-    return (ValueError,) if not errors or isinstance(errors[0], ValueError) else ()
+    if not errors or isinstance(errors[0], ValueError):
+        return (ValueError,)
+    return ()
 
 
 def _bound(roles: Binding, function: Any, form: Form, values: Mapping[str, Any]) -> Any:
@@ -114,10 +116,13 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
     name = code.name.qualname
     calls = _calls_of_function(code, features)
     takes_zone = any(call.takes("zone") for call in calls)
-    call = "Cron(expression).next_time(after)" if code.is_method else "next_time(expression, after)"
+    call = "next_time(expression, after)"
+    if code.is_method:
+        call = "Cron(expression).next_time(after)"
     wrong: dict[str, Parts] = {}
     for form in forms_for(calls):
-        if features.zones and form is not Form.AWARE and not (form.is_number and takes_zone):
+        conveys_zone = form is Form.AWARE or (form.is_number and takes_zone)
+        if features.zones and not conveys_zone:
             continue
         shape = f"{call} with {form.value}"
         ask = functools.partial(_answer, code, calls, form)
@@ -128,7 +133,8 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
                 shape=shape,
                 description=f"{name}({SAMPLE!r}, {in_form(after, form)!r})",
             )
-        if (found := _time_in(answer, after)) is None:
+        found = _time_in(answer, after)
+        if found is None:
             continue
         parts = OwnParts(
             features,
@@ -192,7 +198,8 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
     if isinstance(answer, datetime.timedelta):
         answer = answer.total_seconds()
     if isinstance(answer, datetime.datetime):
-        answer = (answer if answer.tzinfo else answer.replace(tzinfo=after.tzinfo)).timestamp()
+        aware = answer if answer.tzinfo else answer.replace(tzinfo=after.tzinfo)
+        answer = aware.timestamp()
     elif isinstance(answer, bool) or not isinstance(answer, int | float):
         return None
     elif answer < LONGEST_DELAY_S:
@@ -221,7 +228,7 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
             has_timers=shape.has_timers,
             waits_one_interval=shape.waits_one_interval,
             behaviors=tuple(_behaviors(sampler, shape)),
-            known_matches={} if isinstance(sampler.code, ProgramCode) else None,
+            known_matches={} if shape.is_program else None,
             code=sampler.code,
             form=shape.form,
             calls={"create": shape.constructor, **calls},

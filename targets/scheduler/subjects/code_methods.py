@@ -100,7 +100,9 @@ def methods_of(code: Code, features: Features) -> dict[str, Method]:
     if "resume" not in found or "pause" not in found:
         found.pop("pause", None)
         found.pop("resume", None)
-    missing = [] if any(operation in found for operation in ADDING) else ["add"]
+    missing = []
+    if found.keys().isdisjoint(ADDING):
+        missing.append("add")
     if "remove" not in found:
         missing.append("remove")
     if missing:
@@ -121,26 +123,32 @@ def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
     found = roles_of(code.function, (), ("now", "clock", "listener"))
     listener = found.parameter("listener")
     reports_runs = "run_due" in methods or any(
-        it.roles.takes("callback") for it in methods.values()
+        method.roles.takes("callback") for method in methods.values()
     )
     if listener is not None and listener.default is not listener.empty and reports_runs:
         return roles_of(code.function, (), ("now", "clock"))
     return found
 
 
+def _usual_names(operation: str) -> tuple[str, ...]:
+    """Return the names to try in order. A name for any job most likely adds a cron job."""
+    if operation == "add":
+        return (*_ANY_JOB, *_USUAL[operation])
+    if operation in ADDING:
+        return (*_USUAL[operation], *_ANY_JOB)
+    return _USUAL[operation]
+
+
 def _candidates(code: Code, operation: str, features: Features) -> Iterator[Method]:
     declared = code.methods.get(operation)
     if declared is None:
-        usual = (*_ANY_JOB, *_USUAL["add"]) if operation == "add" else _USUAL[operation]
-        if operation in ADDING[1:]:
-            usual += _ANY_JOB
-        names = [name for name in usual if name not in code.methods.values()]
+        names = [name for name in _usual_names(operation) if name not in code.methods.values()]
     else:
         names = [declared] if declared else []
     for name in names:
-        function = inspect.getattr_static(code.function, name, None) and getattr(
-            code.function, name
-        )
+        if not inspect.getattr_static(code.function, name, None):
+            continue
+        function = getattr(code.function, name)
         if not callable(function):
             continue
         if operation in ADDING:
@@ -172,9 +180,9 @@ def _adding(
         return Method(name, roles)
     meanings = {role.name for role in _PARAMETERS if role.fits(parameter)} & {*TIMING.values()}
     is_required = parameter.default is parameter.empty
-    if operation == "add":  # a parameter such as `when` or `interval` may take an expression too
-        return Method(name, roles, is_certain=meanings == {timing} and is_required)
-    if roles.unknown or (meanings - {timing} and timing not in meanings):
+    means_other_timing = bool(meanings) and timing not in meanings
+    # A parameter such as `when` or `interval` may take an expression too.
+    if operation != "add" and (roles.unknown or means_other_timing):
         return None
     return Method(name, roles, is_certain=meanings == {timing} and is_required)
 
@@ -191,7 +199,8 @@ def _adding_roles(function: Any, timing: str, features: Features) -> Binding:
     if expression is not None and expression.default is not None:
         now = next(role for role in _PARAMETERS if role.name == "now")
         wide = binding.match(function, [*roles, now], ("name", timing, "now"), 1)
-        found = wide if wide.takes(timing) else found
+        if wide.takes(timing):
+            found = wide
     return _with_other_callback(function, found)
 
 
@@ -207,7 +216,7 @@ def _with_other_callback(function: Any, roles: Binding) -> Binding:
             or roles.unknown == (parameter.name,)
         )
         if is_free and is_likely:
-            assigned = [pair for pair in roles.assigned if pair[1] != parameter]
+            assigned = [(role, other) for role, other in roles.assigned if other != parameter]
             return dataclasses.replace(
                 roles,
                 assigned=(*assigned, ("callback", parameter)),

@@ -12,7 +12,6 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
@@ -84,13 +83,15 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
     if not ("run_due" in methods or calls_back or reports_runs):
         raise MisfitError(f"{code.name.qualname} has no method run_due, and takes no callback")
     # A method that surely adds a job must work, or a bug in it would go unnoticed.
-    first = [operation for operation in adding if methods[operation].is_certain][:1] or adding
+    certain = [operation for operation in adding if methods[operation].is_certain]
+    first = certain[:1] or adding
     calls = [constructor, *(method.roles for method in methods.values())]
     forms = forms_for(calls)
     if not any(call.takes(role) for call in calls for role in ("now", "clock")):
         forms = forms[:1]
     awaits = any(
-        inspect.iscoroutinefunction(getattr(code.function, it.name)) for it in methods.values()
+        inspect.iscoroutinefunction(getattr(code.function, method.name))
+        for method in methods.values()
     )
     plain = Shape(
         code,
@@ -119,9 +120,8 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
 
 def name_of(shape: Shape, operation: str) -> str:
     """Return the name of a shape in a contract."""
-    tick = shape.methods["run_due"].name if "run_due" in shape.methods else "timers"
-    calls = f"{shape.methods[operation].name}, {tick}"
-    if isinstance(shape.code, ProgramCode):  # the protocol has only one form of time
+    calls = f"{shape.methods[operation].name}, {shape.tick_name or 'timers'}"
+    if shape.is_program:  # the protocol has only one form of time
         return calls
     return f"{calls} with {shape.form.value}"
 
@@ -155,7 +155,8 @@ class _Trial:
             if operation == known or operation not in shape.methods:
                 continue
             fitted = self.fitted(shape, operation)
-            if fitted is None and (declared := shape.code.methods.get(operation)):
+            declared = shape.code.methods.get(operation)
+            if fitted is None and declared:
                 raise MisfitError(f"methods.{operation} names {declared!r}, but its job never runs")
             others = {key: method for key, method in shape.methods.items() if key != operation}
             shape = fitted or dataclasses.replace(shape, methods=others)
@@ -211,9 +212,11 @@ class _Trial:
             add_sample(scheduler, operation)
             for tick_s in TICKS_S[operation]:
                 _wait_until(tick_s, scheduler, timeline)
-                names = [] if shape.has_timers else scheduler.run_due(moment_of(timeline.time()))
-                delays_s += [timeline.elapsed_s] * names.count("a")
-                delays_s += (it.at_s - SAMPLE_S for it in scheduler.take_runs() if it.name == "a")
+                if not shape.has_timers:
+                    names = scheduler.run_due(moment_of(timeline.time()))
+                    delays_s += [timeline.elapsed_s] * names.count("a")
+                called = scheduler.take_runs()
+                delays_s += (run.at_s - SAMPLE_S for run in called if run.name == "a")
                 if delays_s and operation == "add":
                     break
             has_threads = timeline.has_started_threads
@@ -282,5 +285,5 @@ def _units(method: Method, operation: str, form: Form) -> Sequence[Form | Span |
 
 def _description(shape: Shape, operation: str) -> str:
     timing = {"add": repr(SAMPLE), "add_interval": SAMPLE_DELAY_S}.get(operation, "a near time")
-    tick = f"{shape.methods['run_due'].name}()" if "run_due" in shape.methods else "waiting"
+    tick = f"{shape.tick_name}()" if shape.tick_name else "waiting"
     return f"{shape.methods[operation].name}('a', {timing}) and then {tick}"

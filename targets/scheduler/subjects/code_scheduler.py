@@ -21,6 +21,7 @@ from fuzzfarm.targets.scheduler.subjects.code_methods import Method
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, in_form
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import shown
+from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 MOST_TIMERS: Final = 150
@@ -57,6 +58,17 @@ class Shape:
     waits_one_interval: bool = False
     announced: object = ""
     """An example of the name or the job that the callback for all jobs gets."""
+
+    @property
+    def is_program(self) -> bool:
+        """Whether the class stands for a program in another language."""
+        return issubclass(self.code.function, RemoteObject)
+
+    @property
+    def tick_name(self) -> str:
+        """The name of the method for `run_due`, which is empty if the class has none."""
+        method = self.methods.get("run_due")
+        return "" if method is None else method.name
 
 
 class OwnScheduler:
@@ -128,7 +140,9 @@ class OwnScheduler:
 
     def names_in(self, result: object) -> list[str]:
         """Return the jobs that a result of `run_due` names."""
-        return [_name_in(item) for item in result] if isinstance(result, Iterable) else []
+        if not isinstance(result, Iterable):
+            return []
+        return [_name_in(item) for item in result]
 
     def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
         """Add a cron job."""
@@ -154,9 +168,10 @@ class OwnScheduler:
         """Tick. Return the names of the jobs that have run, unless their callbacks were called."""
         with self._passing_on_failures():
             result = self._code.call(self.bound("run_due", now=now), time=self._timeline)
-            returned = self._code.call(list, result) if isinstance(result, Iterable) else []
+            if isinstance(result, Iterable):  # a generator runs its jobs only when it is read
+                result = self._code.call(list, result)
         self.wait(0)  # a callback may run in a task of its own
-        return [] if self.has_called else self.names_in(returned)
+        return [] if self.has_called else self.names_in(result)
 
     def pause(self, name: str) -> None:
         """Pause a job."""
@@ -208,8 +223,8 @@ class OwnScheduler:
             stretch_s = _FIRST_STRETCH_S
             while seconds > 0 and timeline.timer_count < most_timers:
                 self._pass(min(stretch_s, seconds))
-                seconds = seconds - stretch_s
-                stretch_s = 2 * stretch_s
+                seconds -= stretch_s
+                stretch_s *= 2
             if self._shape.is_asynchronous:
                 timeline.run(_settle)
             self._pass(0)
@@ -290,10 +305,9 @@ class OwnScheduler:
             yield
         except Exception as error:  # `wait` raises an accident
             if self._code.rejection(error) is not None:
-                self._runs[:] = (
-                    run._replace(behavior=Behavior.FAILS) if run.name == name else run
-                    for run in self._runs
-                )
+                for index, run in enumerate(self._runs):
+                    if run.name == name:
+                        self._runs[index] = run._replace(behavior=Behavior.FAILS)
             else:
                 self.has_failed_removal = True
                 self._errors.append(error)
@@ -341,5 +355,10 @@ class _Result(Coroutine[Any, Any, None]):
 
 def _name_in(run: object) -> str:
     """Return the name in a job, or in a tuple such as `(time, name)`."""
-    fields = run if isinstance(run, tuple) else (getattr(run, it, None) for it in ("name", "id"))
-    return next((it for it in (run, *fields) if isinstance(it, str)), shown(run))
+    if isinstance(run, str):
+        return run
+    if isinstance(run, tuple):
+        fields = run
+    else:
+        fields = (getattr(run, "name", None), getattr(run, "id", None))
+    return next((field for field in fields if isinstance(field, str)), shown(run))

@@ -91,7 +91,9 @@ def in_form(moment: datetime.datetime, form: Form) -> Any:
         return moment.timestamp()
     if form is Form.MILLISECONDS:
         return round(1000 * moment.timestamp())
-    return moment if form is Form.AWARE else moment.astimezone(datetime.UTC).replace(tzinfo=None)
+    if form is Form.AWARE:
+        return moment
+    return moment.astimezone(datetime.UTC).replace(tzinfo=None)
 
 
 def in_span(seconds: float, span: Span) -> float | datetime.timedelta:

@@ -23,8 +23,8 @@ def _features(parts: Parts) -> Iterator[Trial]:
             yield Trial("missed", policy, _CHECKS, steps=("tick", "restart"))
         if Behavior.FAILS in parts.behaviors:
             yield Trial("isolates", True, _CHECKS, steps=("change_callback", "tick_on_time"))
-    life = parts.shape.life if isinstance(parts, OwnParts) and parts.shape else None
-    if life is not None and life.location is not Location.NONE:
+    shape = parts.shape if isinstance(parts, OwnParts) else None
+    if shape is not None and shape.life.location is not Location.NONE:
         yield Trial("persistent", True, _CHECKS)
     if parts.scheduler is None or "add" in parts.names:
         yield from _of_expressions(parts)

@@ -56,7 +56,8 @@ def blamed(parts: Parts, expression: str, violation: Violation) -> Violation:
     if found is None:
         return violation
     culprit, evidence = found
-    verdict = violation.facts if isinstance(violation.facts, Verdict) else Verdict()
+    facts = violation.facts
+    verdict = facts if isinstance(facts, Verdict) else Verdict()
     summary = f"due: {culprit} selects the wrong times"
     renamed = Violation(summary, evidence.text, facts=verdict._replace(culprit=culprit))
     renamed.args = (f"{renamed}\n{str(violation).removeprefix('due: ')}",)
@@ -75,7 +76,10 @@ def _culprit(parts: Parts, expression: str) -> tuple[str, _Evidence] | None:
     if not _is_due(parts, "* * * * *", _ORDINARY):
         return None
     for field, text in zip(RANGES, expression.split(), strict=True):
-        if text == "*" or not (evidence := _misread(parts, field, text)):
+        if text == "*":
+            continue
+        evidence = _misread(parts, field, text)
+        if evidence is None:
             continue
         for term in (str(evidence.value), *text.split(",")):
             if of_term := _misread(parts, field, term):
@@ -87,10 +91,17 @@ def _culprit(parts: Parts, expression: str) -> tuple[str, _Evidence] | None:
 def kind_of(term: str) -> str:
     """Name the syntax of a term. Return an empty string for a plain number."""
     span, _, step = term.partition("/")
-    kind = "a star" if span == "*" else "a range" if "-" in span else "a number"
+    if span == "*":
+        kind = "a star"
+    elif "-" in span:
+        kind = "a range"
+    else:
+        kind = "a number"
     if step:
         return f"{kind} with a step"
-    return "" if term.isdigit() else "a name" if term.isalpha() else kind
+    if term.isdigit():
+        return ""
+    return "a name" if term.isalpha() else kind
 
 
 def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
@@ -107,9 +118,9 @@ def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
         is_due = _is_due(parts, alone, moment)
         if is_due != schedule.due_at(moment.replace(tzinfo=None)):
             verb = "selects" if is_due else "omits"
-            # A date would differ from those of the test case.
-            is_weekday = field == "weekday"
-            what = f"{calendar.day_name[moment.weekday()]}s" if is_weekday else f"{field} {value}"
+            what = f"{field} {value}"  # a date would differ from those of the test case
+            if field == "weekday":
+                what = f"{calendar.day_name[moment.weekday()]}s"
             return _Evidence(value, f"{alone!r} {verb} {what}")
     return None
 

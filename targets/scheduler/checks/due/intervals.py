@@ -39,7 +39,9 @@ class IntervalJob(Job):
         """Return the likeliest due time after a time."""
         regular_s = self._following(self._added_s, now_s)
         latest_s = max(self._dues)
-        return regular_s if regular_s in self._dues or latest_s <= now_s else latest_s
+        if regular_s in self._dues or latest_s <= now_s:
+            return regular_s
+        return latest_s
 
     def missed_due(self) -> float:
         """Return the latest time at which the job may have been due."""
@@ -100,7 +102,9 @@ class IntervalJob(Job):
     def take_run(self, at_s: float) -> bool:
         """Record a run by a timer. Return False if no run is due."""
         reached = [
-            it for it in self._dues if it <= at_s + EARLY_S and not self.has_lapsed(it, at_s)
+            due_s
+            for due_s in self._dues
+            if due_s <= at_s + EARLY_S and not self.has_lapsed(due_s, at_s)
         ]
         if not reached:
             return False
@@ -117,7 +121,7 @@ class IntervalJob(Job):
         return due_s if self.has_lapsed(due_s, now_s) else None
 
     def _replace(self, dues: Iterable[float]) -> None:
-        self._dues = {round(due_s, 4) for due_s in dues}
+        self._dues = {round(due_s, 4) for due_s in dues}  # rounding errors must not add times
         if self.features.persistent:
             self._unsaved |= self._dues
 
@@ -142,7 +146,7 @@ class IntervalJob(Job):
         must_run = most > 0 and due_s > self._optional_until_s
         if missed == "once":
             most = min(most, 1)
-        elif missed == "skip":
+        elif missed == "skip":  # a scheduler that polls runs a job at any second of its minute
             most -= self._count(due_s, self.until_s - max(grace_s + EARLY_S, 60))
         if missed in ("", "skip"):
             must_run = must_run and self.until_s - due_s <= grace_s

@@ -117,7 +117,8 @@ class Judge:
     def _takes(self, job: Job, at_s: float) -> bool:
         if self._has_timers:
             return job.take_run(at_s)
-        if job.bounds()[1] == 0:
+        _, most = job.bounds()
+        if most == 0:
             return False
         job.settle(1)
         return True
@@ -126,9 +127,12 @@ class Judge:
         rules.INACTIVE.count()
         if name in self.jobs and not self.jobs[name].is_paused:
             return
-        kind = "a removed" if name in self.removed else "an unknown"
         if name in self.jobs:
             kind = "a paused"
+        elif name in self.removed:
+            kind = "a removed"
+        else:
+            kind = "an unknown"
         verdict = Verdict(name, 0, 0 if look_s is None else self._totals[name])
         violation = Violation(f"due: {kind} job runs", repr(name), facts=verdict)
         raise WrongRunsError(rules.INACTIVE, violation, None, look_s)
@@ -139,7 +143,8 @@ class Judge:
             return
         rules.TIMERS.count()
         job.advance(now_s)
-        if (due_s := job.overdue(now_s)) is None:
+        due_s = job.overdue(now_s)
+        if due_s is None:
             return
         grace_s = job.features.grace
         violation = Violation(
@@ -172,7 +177,9 @@ def _wrong_count(name: str, job: Job, runs: int, verdict: Verdict) -> Violation:
         expected = f"at most {_runs(verdict.most)}" if verdict.most else _runs(0)
         return _extra(name, job, verdict, expected, _runs(runs))
     due_s = job.missed_due()
-    fact = "has missed runs left" if due_s is None else f"was due at {text_of(due_s)}"
+    fact = "has missed runs left"
+    if due_s is not None:
+        fact = f"was due at {text_of(due_s)}"
     return Violation(
         f"due: {job.kind} that is due does not run",
         f"{name!r} {fact}{_policy(job)}",
@@ -184,7 +191,9 @@ def _wrong_count(name: str, job: Job, runs: int, verdict: Verdict) -> Violation:
 
 def _extra(name: str, job: Job, verdict: Verdict, expected: str, actual: str) -> Violation:
     next_s = job.next_due(job.until_s)
-    fact = "has no due time left" if next_s is None else f"is next due at {text_of(next_s)}"
+    fact = "has no due time left"
+    if next_s is not None:
+        fact = f"is next due at {text_of(next_s)}"
     return Violation(
         f"due: {job.kind} runs although no run is due",
         f"{name!r} {fact}{_policy(job)}",
@@ -195,7 +204,8 @@ def _extra(name: str, job: Job, verdict: Verdict, expected: str, actual: str) ->
 
 
 def _policy(job: Job) -> str:
-    return f' (missed = "{job.features.missed}")' if job.features.missed else ""
+    missed = job.features.missed
+    return f' (missed = "{missed}")' if missed else ""
 
 
 def _runs(count: int) -> str:

@@ -20,6 +20,7 @@ EARLY_S: Final = 0.01
 _LONGEST_CHANGE: Final = datetime.timedelta(hours=1)
 """The longest clock change in the zones that are drawn."""
 _HORIZON: Final = datetime.timedelta(days=9 * 366)
+"""The span of one search for slots. Two leap days are at most eight years apart."""
 
 
 class Slot(NamedTuple):
@@ -42,7 +43,8 @@ def slots(expression: str, zone: str, features: Features, after_s: float) -> Ite
         is_plain = len(found) == 1
         if not found and info:
             found = instants.behind_gap(wall, info)
-        waiting += [Slot(it.timestamp(), is_plain) for it in found if it.timestamp() > after_s]
+        times_s = (moment.timestamp() for moment in found)
+        waiting += [Slot(at_s, is_plain) for at_s in times_s if at_s > after_s]
         if is_plain:  # around a clock change, the order of wall times is not that of instants
             waiting.sort()
             while waiting and waiting[0].at_s <= found[0].timestamp():
@@ -164,7 +166,8 @@ class _SlotJob(Job):
         return next((slot.at_s for slot in self.pending if slot.is_required), None)
 
     def reachable(self, wanted_s: float) -> float:
-        passed = itertools.takewhile(lambda it: it.at_s <= wanted_s, self.slots_after(self.until_s))
+        coming = self.slots_after(self.until_s)
+        passed = itertools.takewhile(lambda slot: slot.at_s <= wanted_s, coming)
         return next(itertools.islice(passed, MOST_MISSED - 1, None), Slot(wanted_s)).at_s
 
     def advance(self, now_s: float) -> None:
@@ -181,11 +184,13 @@ class _SlotJob(Job):
             self._unsaved += 1
             if self.is_judged:
                 self.pending.append(self._next)
-            self._collected_s, self._next = self._next.at_s, next(self._coming, None)
+            self._collected_s = self._next.at_s
+            self._next = next(self._coming, None)
 
     def excuse(self) -> None:
         self.pending = [Slot(slot.at_s, is_required=False) for slot in self.pending]
-        self.owed, self.excused_s = 0, self.until_s
+        self.owed = 0
+        self.excused_s = self.until_s
 
     def restart(self) -> None:
         if self.missed not in ("once", "all"):
@@ -214,8 +219,10 @@ class _SlotJob(Job):
         if self.missed == "all":
             self.owed = max(self.owed + sum(slot.is_required for slot in self.pending) - runs, 0)
         # A scheduler that catches up does so at every tick, until it is done.
-        may_catch_up = runs > 0 and self.missed in ("", "all")
-        self.spare = self.spare + len(self.pending) - runs if may_catch_up else 0
+        if runs > 0 and self.missed in ("", "all"):
+            self.spare += len(self.pending) - runs
+        else:
+            self.spare = 0
         self.has_missed |= len(self.pending) > 1
         self.pending = []
 
@@ -238,7 +245,9 @@ class _SlotJob(Job):
 
     def overdue(self, now_s: float) -> float | None:
         due_s = self.missed_due()
-        return due_s if due_s is not None and self.has_lapsed(due_s, now_s) else None
+        if due_s is not None and self.has_lapsed(due_s, now_s):
+            return due_s
+        return None
 
 
 class CronJob(_SlotJob):
@@ -260,13 +269,18 @@ class CronJob(_SlotJob):
 
     def rearm(self) -> None:
         """Allow a new timer to repeat a run of this instant, which a real clock has left behind."""
-        self.spare += next(self.slots_after(self.until_s - EARLY_S)).at_s <= self.until_s
+        self._allow_repeat(within_s=EARLY_S)
 
     def reopen(self, *, is_closed: bool) -> None:
         """Allow a scheduler that saves only its jobs to begin as if they had just been added."""
         super().reopen(is_closed=is_closed)
         self.excuse()
-        self.spare += next(self.slots_after(self.until_s - 60)).at_s <= self.until_s
+        self._allow_repeat(within_s=60)
+
+    def _allow_repeat(self, within_s: float) -> None:
+        """Allow one further run if the job has just been due."""
+        if next(self.slots_after(self.until_s - within_s)).at_s <= self.until_s:
+            self.spare += 1
 
 
 class OneOffJob(_SlotJob):
@@ -327,4 +341,6 @@ class InvalidJob(_SlotJob):
 
     def reachable(self, wanted_s: float) -> float:
         """Return a time that is near if the job may run as often as each second."""
-        return wanted_s if self.is_judged else min(wanted_s, self.until_s + MOST_MISSED)
+        if self.is_judged:
+            return wanted_s
+        return min(wanted_s, self.until_s + MOST_MISSED)

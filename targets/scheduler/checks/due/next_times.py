@@ -46,11 +46,8 @@ class ValidNextTimes(RuleBasedStateMachine):
     def ask(self, data: st.DataObject) -> None:
         """Ask about a new expression. The answer must not depend on earlier questions."""
         self.expression, self.zone = data.draw(portable_expressions.jobs(self.parts.features))
-        self.check(
-            portable_expressions.seconds_of(
-                data.draw(portable_expressions.starts(self.parts.features))
-            )
-        )
+        start = data.draw(portable_expressions.starts(self.parts.features))
+        self.check(portable_expressions.seconds_of(start))
 
     @precondition(lambda self: 0 < self.answer_s < portable_expressions.END_S)
     @rule(delay_s=portable_expressions.DELAYS)
@@ -62,7 +59,9 @@ class ValidNextTimes(RuleBasedStateMachine):
         """Raise a violation unless the subject returns the first match after this time."""
         after = moment_of(after_s, self.zone)
         name = self.parts.names["next_time"]
-        when = text_of(after_s, self.zone) + ("" if self.zone == "UTC" else f" in {self.zone}")
+        when = text_of(after_s, self.zone)
+        if self.zone != "UTC":
+            when += f" in {self.zone}"
         portable_expressions.note_features(self.expression, self.zone)
         rules.NEXT_TIME.count()
         self.log.add("next_time", after_s, self.expression, self.zone)
@@ -70,7 +69,8 @@ class ValidNextTimes(RuleBasedStateMachine):
         outcome = ""
         try:
             answer = self.answer(after)
-            outcome = f" returns {answer and text_of(answer.timestamp(), self.zone)}"
+            actual = None if answer is None else text_of(answer.timestamp(), self.zone)
+            outcome = f" returns {actual}"
         except RejectionError as rejection:
             raise rejected("a valid expression is rejected", call, rejection) from rejection
         finally:
@@ -84,7 +84,7 @@ class ValidNextTimes(RuleBasedStateMachine):
                 summary,
                 repr(self.expression),
                 expected=text_of(expected.at_s, self.zone),
-                actual=answer and text_of(answer.timestamp(), self.zone),
+                actual=actual,
             )
             raise rules.NEXT_TIME.broken(blamed(self.parts, self.expression, violation))
         self.answer_s = answer.timestamp()
@@ -154,8 +154,9 @@ class NextTimes(ValidNextTimes):
             answer = self.answer(after)
         except rejections:
             return  # the violation is for a result that is no time, such as False
-        is_near = answer is not None and after < answer < after + _FAR
-        if answer is not None and is_near and invalid_expressions.is_impossible(expression):
+        if answer is None or not after < answer < after + _FAR:
+            return
+        if invalid_expressions.is_impossible(expression):
             violation = Violation(
                 "due: an impossible expression has a next time",
                 repr(expression),

@@ -44,7 +44,8 @@ class Runs(Steps):
         parts = self.parts
         kinds = [operation for operation in ADDING if operation in parts.names]
         for operation in ADDING:
-            self._choose(data, operation, operation in kinds, least=int(kinds == [operation]))
+            is_only_kind = kinds == [operation]
+            self._choose(data, operation, operation in kinds, least=1 if is_only_kind else 0)
         self.uses = self.uses or kinds[:1]
         for operation in ("pause", "restart"):
             self._choose(data, operation, operation in parts.names)
@@ -61,6 +62,7 @@ class Runs(Steps):
     def _choose(
         self, data: st.DataObject, ability: str, is_able: bool, least: int = 0, most: int = 3
     ) -> None:
+        """Use an ability unless 0 is drawn. A subject that lacks it draws too, but only 0."""
         if data.draw(st.integers(least, most if is_able else 0)):
             self.uses.append(ability)
 

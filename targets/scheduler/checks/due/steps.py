@@ -107,7 +107,9 @@ class Steps(RuleBasedStateMachine):
         now_s = self.timeline.time()
         portable_expressions.note_features(expression, zone)
         self.log.add("add", now_s, name, expression, zone)
-        words = (name, expression) if zone == "UTC" else (name, expression, zone)
+        words: tuple[str, ...] = (name, expression)
+        if zone != "UTC":
+            words += (zone,)
         self._call("add", words, name, expression, moment_of(now_s), zone)
         self.jobs[name] = CronJob(expression, zone, self.parts.features, now_s)
         self._observe()
@@ -248,8 +250,9 @@ class Steps(RuleBasedStateMachine):
             self._observe()
             return
         called = self.scheduler.take_runs()
-        if self.timeline.time() > now_s and any(it.behavior is Behavior.FAILS for it in called):
-            for job in self.jobs.values():  # a wait before a retry has left the tick no one time
+        if self.timeline.time() > now_s and any(run.behavior is Behavior.FAILS for run in called):
+            # The scheduler has waited before a retry, so the tick has no single time to judge by.
+            for job in self.jobs.values():
                 job.fail()
         if is_complete and not (runs or called):
             self._backlog = 0
