@@ -70,7 +70,7 @@ def parsed(file: pathlib.Path, target: str, value: object) -> tuple[list[Entry],
 
 def program_named(target: str, subject: str) -> Entry | None:
     """Return the entry of the program with this name in a selection, if the target has one."""
-    name = user_code.split_options(subject)[0]
+    name, _ = user_code.split_options(subject)
     if not name.startswith(f"{program_settings.MODULE}:"):
         return None
     of_target = entries().get(target, ())
@@ -93,7 +93,9 @@ def _entry(value: object, folder: pathlib.Path, where: str) -> Entry:
         if "code" in declarations:
             raise FarmError(f"{where} has both code and command: remove one")
         program = program_settings.read(declarations, folder, where)
-        contract = {key: it for key, it in declarations.items() if not program_settings.is_key(key)}
+        contract = {
+            key: item for key, item in declarations.items() if not program_settings.is_key(key)
+        }
         return Entry(program.subject, contract, where, program)
     subject = declarations.pop("code", None)
     if not isinstance(subject, str) or not subject.strip():

@@ -46,8 +46,9 @@ def find() -> list[Lost]:
     found: list[Lost] = []
     files = [pathlib.Path(folder, SETTINGS_FILE) for folder in up_to_root(str(here))]
     if project := find_project(here):
-        found += (*_in_table(*project), *_under_other_keys(*project))
-        files.append(project[0])
+        file, settings = project
+        found += (*_in_table(file, settings), *_under_other_keys(file, settings))
+        files.append(file)
     for file in dict.fromkeys(files):
         if file.is_file():
             found += _in_other_tables(file)
@@ -94,7 +95,7 @@ def _in_other_tables(file: pathlib.Path) -> Iterator[Lost]:
     for name, table in tables.items():
         if name == f"tool.{FARM}" or not isinstance(table, dict):
             continue
-        key = name.rpartition(".")[2]
+        _, _, key = name.rpartition(".")
         values = _by_target(table.get("subjects"))
         if resembles(key, [FARM]) or (values and "fuzz" in key.lower()):
             yield _misplaced(file, name, f"tool.{FARM}", values)

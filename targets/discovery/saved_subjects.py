@@ -44,7 +44,10 @@ class Saved:
 def settings_file() -> pathlib.Path:
     """Return the file that has the project's settings, or that will get them."""
     project = find_project(pathlib.Path.cwd())
-    return project[0] if project else user_code.project_root() / "pyproject.toml"
+    if project is None:
+        return user_code.project_root() / "pyproject.toml"
+    file, _ = project
+    return file
 
 
 def require_writable() -> None:
@@ -139,7 +142,9 @@ def as_setting(subject: str, folder: pathlib.Path) -> str:
     """Return a subject as `MODULE:NAME`, or as `FILE.py:NAME` if it needs a folder."""
     name, folders = _identity(subject, folder)
     module_name, _, attribute = name.partition(":")
-    module = locating.find(module_name, locating.search_folders(folders)) if folders else None
+    module = None
+    if folders:
+        module = locating.find(module_name, locating.search_folders(folders))
     if module is not None and module.file is not None:
         path = user_code.portable(module.file)
         if not pathlib.Path(path).is_absolute():
@@ -215,9 +220,8 @@ class _Entries:
     def extend(self, index: int, values: Mapping[str, Any]) -> dict[str, object]:
         """Add the keys and the items of lists that an entry lacks, and return what has changed."""
         item = self._items[index]
-        _, options = user_code.split_options(
-            item.get(_CODE, "") if isinstance(item, dict) else item
-        )
+        code = item.get(_CODE, "") if isinstance(item, dict) else item
+        _, options = user_code.split_options(code)
         in_name = {key.replace("_", "-") for key in options}
         changed = {}
         for key, value in values.items():

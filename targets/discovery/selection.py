@@ -51,7 +51,9 @@ class Selected:
     def program(self) -> ProgramSettings | None:
         """The program, if the user's code for a built-in target is one."""
         described = self.subject.described
-        return in_record(described.settings) if described and self.subject.of_target else None
+        if described and self.subject.of_target:
+            return in_record(described.settings)
+        return None
 
     @property
     def command(self) -> tuple[str, ...]:
@@ -96,7 +98,8 @@ def check_defaults(
 ) -> None:
     """Report each wrong entry of a target that will not run, and so needs nothing installed."""
     pattern = dataclasses.replace(parse(found.name), suites=True)
-    for mistake in _of_entries(entries, found, registry, pattern)[1]:
+    _, mistakes = _of_entries(entries, found, registry, pattern)
+    for mistake in mistakes:
         if not isinstance(mistake.error, MissingError):
             registry.report(mistake)
 
@@ -202,7 +205,9 @@ def _with_defaults(
             for name, check in found.target.checks.items():
                 if _is_wanted(pattern, name, check):
                     selected += _on_subjects(pattern, found, name, check)
-    return selected if selected or has_mistakes else None
+    if selected or has_mistakes:
+        return selected
+    return None
 
 
 def _lost_by(
@@ -277,9 +282,14 @@ def _of_cluster(pattern: Pattern, targets: list[Found]) -> Pattern | None:
         return None
     if pattern.argument or pattern.fault or pattern.version or is_glob(pattern.subject or ""):
         return None
-    names = [pattern.subject] if pattern.subject else [*cluster_tables.tables()[1]] or ["NAME"]
+    if pattern.subject:
+        names = [pattern.subject]
+    else:
+        _, tables = cluster_tables.tables()
+        names = [*tables] or ["NAME"]
     if len(names) > 1:
-        raise FarmError(f"name a cluster: {', '.join(f'{pattern.text}@{it}' for it in names)}")
+        selections = ", ".join(f"{pattern.text}@{name}" for name in names)
+        raise FarmError(f"name a cluster: {selections}")
     return dataclasses.replace(pattern, subject=cluster_tables.NAME, argument=names[0])
 
 
@@ -289,10 +299,11 @@ def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pa
     if entry is None:
         return pattern
     where = f"[{TABLE}.{entry.name}]"
-    server_subjects.require_target(entry, {*registry.found, *(it.name for it in registry.broken)})
+    known = {*registry.found, *(broken.name for broken in registry.broken)}
+    server_subjects.require_target(entry, known)
     # An entry is the consent to write to a running server, but only for its own target.
     is_free = entry.command and not is_glob(pattern.target)
-    found = next((it for it in targets if is_free or it.name == entry.target), None)
+    found = next((target for target in targets if is_free or target.name == entry.target), None)
     if found is None:
         raise FarmError(f"{where} has another target: select {entry.target}@{entry.name}")
     if entry.app:
@@ -303,7 +314,8 @@ def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pa
         raise FarmError(f"{where}: the target {found.name} cannot start a server: choose another")
     else:
         subject = f"tcp://{(attached_servers.named(entry.name) or entry).address}"
-    return parse(f"{found.name}{f':{pattern.check}' if pattern.check else ''}@{subject}")
+    check = f":{pattern.check}" if pattern.check else ""
+    return parse(f"{found.name}{check}@{subject}")
 
 
 def _entry(pattern: Pattern, targets: list[Found]) -> ServerSettings | None:
@@ -318,9 +330,8 @@ def _entry(pattern: Pattern, targets: list[Found]) -> ServerSettings | None:
     if name is None or argument or is_glob(name):
         return None
     # The subject `server` needs an argument, so a server may have that name.
-    taken = (it.target.subjects.get(name) for it in targets)
-    is_taken = any(it is not None and not (name == SUBJECT and it.argument) for it in taken)
-    if is_taken:
+    namesakes = (found.target.subjects[name] for found in targets if name in found.target.subjects)
+    if any(name != SUBJECT or not subject.argument for subject in namesakes):
         return None
     return attached_servers.entries().get(name) or attached_servers.port_for(name, targets[0].name)
 
@@ -345,11 +356,9 @@ def _must_take(pattern: Pattern, targets: list[Found]) -> None:
             f"`fuzz list {targets[0].name}` shows what it takes"
         )
     if not any(spelled(text).name == pattern.subject for text in known):
-        takes = (
-            f"takes {', '.join(sorted(known))}" if known else "takes no subject with an argument"
-        )
+        taken = ", ".join(sorted(known)) or "no subject with an argument"
         raise FarmError(
-            f"{pattern.text!r}: {_those(targets)} {takes}: select a subject: "
+            f"{pattern.text!r}: {_those(targets)} takes {taken}: select a subject: "
             f"{', '.join(name for found in targets for name in found.target.subjects)}"
         )
 

@@ -46,7 +46,8 @@ def own_folder(prefix: str, *, in_memory: bool = False) -> pathlib.Path:
     With `in_memory`, the folder is in `MEMORY` if that has room.
     """
     try:
-        folder, _ = _make(prefix, MEMORY if in_memory and _has_memory() else None)
+        uses_memory = in_memory and _has_memory()
+        folder, _ = _make(prefix, MEMORY if uses_memory else None)
     except OSError as error:
         raise MissingError(
             f"cannot create a temporary folder: {error.strerror}; set TMPDIR to a writable folder"

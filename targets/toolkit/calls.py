@@ -92,7 +92,9 @@ def without_addresses(text: str) -> str:
 
 def _snapshot(value: Any) -> object:
     """Copy a container that the code may change later. Its `repr` would run the user's code."""
-    return value.copy() if type(value) in (bytearray, list, dict, set) else value
+    if type(value) in (bytearray, list, dict, set):
+        return value.copy()
+    return value
 
 
 recordings: Final[list[collections.deque[Call]]] = []

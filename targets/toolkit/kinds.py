@@ -229,8 +229,9 @@ def code_subject(
     in `subjects/program.py`. A check in `by_name` also runs if the user declares the feature of the
     same name. With `has_examples`, it needs `examples` in `inputs/examples.py`.
     """
+    package = f"fuzzfarm.targets.{target}"
     return Subject(
-        adapter=f"fuzzfarm.targets.{target}.subjects.code:adapt",
+        adapter=f"{package}.subjects.code:adapt",
         summary=summary,
         inputs=inputs,
         argument="MODULE:NAME",
@@ -238,8 +239,8 @@ def code_subject(
         of_target=target,
         by_name=by_name,
         reserves_memory=reserves_memory,
-        examples=f"fuzzfarm.targets.{target}.inputs.examples:examples" if has_examples else None,
-        interfaces=f"fuzzfarm.targets.{target}.subjects.program:INTERFACES",
+        examples=f"{package}.inputs.examples:examples" if has_examples else None,
+        interfaces=f"{package}.subjects.program:INTERFACES",
     )
 
 

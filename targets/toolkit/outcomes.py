@@ -38,8 +38,10 @@ def of_exception(error: BaseException) -> str:
 
 
 def _bounded(text: str) -> str:
+    if len(text) <= MAX_VALUE + len(" … "):
+        return text
     half = MAX_VALUE // 2
-    return text if len(text) <= MAX_VALUE + 3 else f"{text[:half]} … {text[-half:]}"
+    return f"{text[:half]} … {text[-half:]}"
 
 
 def _with_attributes(value: Any, depth: int) -> str:

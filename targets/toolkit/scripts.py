@@ -113,7 +113,9 @@ def raising(setting: Setting, call: str, error: BaseException, *, may_reject: bo
 
 
 def _in_time(setting: Setting, call: str, *, may_reject: bool) -> Script:
-    handler = ["except Exception:  # a rejection is fine", "    pass"] if may_reject else []
+    handler = []
+    if may_reject:
+        handler = ["except Exception:  # a rejection is fine", "    pass"]
     test = _with_alarm(call, handler, PATIENCE_S)
     return recorded(_importing(setting, "signal").script([call], test), _NO_ANSWER)
 
@@ -160,7 +162,9 @@ def linear(setting: Setting, call: str, small: int, large: int) -> Script:
     timed = dataclasses.replace(timed, definitions=(*setting.definitions, "\n".join(seconds)))
     factor = large / small
     assertion = f"assert seconds({large}) < {2 * factor:g} * seconds({small}) + 0.01"
-    test = _with_alarm(assertion, (), 3 * PATIENCE_S) if small < SUSPICIOUS_SIZE else [assertion]
+    test = [assertion]
+    if small < SUSPICIOUS_SIZE:
+        test = _with_alarm(assertion, (), 3 * PATIENCE_S)
     script = timed.script([f"seconds({large}) / seconds({small})"], test)
     return recorded(script, f"(far more than {factor:g})")
 

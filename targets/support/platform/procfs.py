@@ -48,7 +48,8 @@ class ThreadWatch:
             status = os.pread(self._descriptor, 128, 0)
         except OSError:  # the thread has ended, or the file is closed
             return False
-        return status.rpartition(b") ")[2].startswith(b"S")
+        _, _, fields = status.rpartition(b") ")  # the name before them may have any character
+        return fields.startswith(b"S")
 
     def close(self) -> None:
         """Close the file."""

@@ -28,6 +28,8 @@ BEGIN: Final = b"b"
 MAX_BYTES: Final = 1 << 16
 MAX_FDS: Final = 16
 _ARENA_BYTES: Final = 1 << 20
+_FILLER_BYTES: Final = 448
+"""The length of a `bytes` object that still fits into the 512 bytes which an arena serves."""
 _padding: Final[list[object]] = []
 
 
@@ -125,7 +127,7 @@ def _move_heap() -> None:
     """
     with contextlib.suppress(OSError):  # the address space may be limited
         _padding.append(mmap.mmap(-1, random.randrange(1, 64 << 20), mmap.MAP_PRIVATE, prot=0))
-    _padding.extend(bytes(448) for _ in range(_ARENA_BYTES // 448))
+    _padding.extend(bytes(_FILLER_BYTES) for _ in range(_ARENA_BYTES // _FILLER_BYTES))
 
 
 def _reopen_streams() -> None:
@@ -134,7 +136,8 @@ def _reopen_streams() -> None:
         former = getattr(sys, f"__{name}__")
         raw = io.FileIO(number, former.mode, closefd=False)
         raw.name = former.name
-        buffer = raw if isinstance(former.buffer, io.FileIO) else type(former.buffer)(raw)
+        is_unbuffered = isinstance(former.buffer, io.FileIO)
+        buffer = raw if is_unbuffered else type(former.buffer)(raw)
         stream = io.TextIOWrapper(
             buffer,
             former.encoding,

@@ -41,14 +41,18 @@ def _pair(path: KeyPath, value: object) -> str:
 
 
 def _header(path: KeyPath) -> str:
-    return f"[[{_dotted(path)}]]" if isinstance(path[-1], int) else f"[{_dotted(path)}]"
+    if isinstance(path[-1], int):
+        return f"[[{_dotted(path)}]]"
+    return f"[{_dotted(path)}]"
 
 
 class Document:
     """A valid TOML text whose lines end with a line feed."""
 
     def __init__(self, text: str) -> None:
-        self.text = text if not text or text.endswith("\n") else f"{text}\n"
+        if text and not text.endswith("\n"):
+            text += "\n"
+        self.text = text
         self.layout = Layout(self.text)
 
     def replace(self, path: KeyPath, value: object) -> None:

@@ -106,7 +106,8 @@ class Layout:
     def _value(self, container: KeyPath, index: int | None = None, *, is_inline: bool) -> None:
         """Read the item of a list that has this index, or else a key and its value."""
         start = self._position
-        path = (*container, *self._keys()) if index is None else (*container, index)
+        steps = self._keys() if index is None else (index,)
+        path = (*container, *steps)
         opening = self._next_character()
         value_start = self._position
         if opening in "[{":

@@ -32,6 +32,8 @@ MOST_RETRIES: Final = 4
 """The number of runs that may follow a stopped call whose stack does not show where it was."""
 WEIGHING_INTERVAL: Final = 256
 """The number of calls between two looks at the memory that earlier calls have left in use."""
+LEAKED_SHARE: Final = 0.25
+"""The share of the memory limit which that memory may reach before the program is restarted."""
 
 
 class Program:
@@ -86,7 +88,8 @@ class Program:
         elif self._unweighed >= WEIGHING_INTERVAL and not has_objects:
             # A leak, often in the glue, would otherwise be blamed on some innocent call.
             self._unweighed = 0
-            if procfs.resident_bytes(connection.pid) > self.settings.memory_mib << 18:
+            limit_bytes = self.settings.memory_mib << 20
+            if procfs.resident_bytes(connection.pid) > LEAKED_SHARE * limit_bytes:
                 connection.stop()
         self._running()
 

@@ -131,12 +131,13 @@ class Connection:
     def _line(self, request: bytes, limit_s: float) -> bytes:
         self.used_s = 0.0
         unsent = self._send(memoryview(request))
-        first = b""
+        data = b""
         if not unsent and self._events.poll(LOOK_MS):
-            first = os.read(self._replies, _CHUNK_BYTES)
-        extra_s = SECONDS_PER_MIB * len(request) / (1 << 20)
-        # Nearly all calls end here, without the cost of watching them.
-        data = first if b"\n" in first else self._awaited(first, unsent, limit_s, extra_s)
+            data = os.read(self._replies, _CHUNK_BYTES)
+        # Nearly all calls have their reply by now, and are spared the cost of watching them.
+        if b"\n" not in data:
+            extra_s = SECONDS_PER_MIB * len(request) / (1 << 20)
+            data = self._awaited(data, unsent, limit_s, extra_s)
         line, _, rest = data.partition(b"\n")
         if rest:
             raise wire.MalformedError("has more lines than one for each request")
@@ -151,8 +152,10 @@ class Connection:
             self._events.register(self._requests, select.POLLOUT)
         while True:
             ready = dict(self._events.poll(LOOK_MS))
-            if self._requests in ready and not (unsent := self._send(unsent)):
-                self._events.unregister(self._requests)
+            if self._requests in ready:
+                unsent = self._send(unsent)
+                if not unsent:
+                    self._events.unregister(self._requests)
             if self._replies in ready:
                 chunks.append(os.read(self._replies, _CHUNK_BYTES))
                 size += len(chunks[-1])
@@ -169,6 +172,7 @@ class Connection:
         return b"".join(chunks)
 
     def _open_pipes(self) -> None:
+        # Every language can open a path, whereas a wrapper such as npm closes inherited pipes.
         # New pipes have no data of an earlier run.
         for path in (self._folder / "requests", self._folder / "replies"):
             path.unlink(missing_ok=True)
@@ -236,7 +240,8 @@ class Connection:
         if code is None:
             return wire.MalformedError("has not come, because the program has closed its pipe")
         if self.pid != self._tree.pid:  # a shell adds 128 to a signal, or only prints its name
-            code = 128 - code if code - 128 in signal.valid_signals() else code
+            if code - 128 in signal.valid_signals():
+                code = 128 - code
             code = -reports.signal_of_child(output) or code
         verdict = failures.of_exit(code, output)
         if isinstance(verdict, Undecided):
@@ -289,7 +294,10 @@ class _Watch:
         return time.monotonic() > self._looked_s + LOOK_MS / 1000
 
     def look(self) -> float:
-        """Return the seconds for which the program has computed or slept, not waited for a CPU."""
+        """Return the seconds for which the program has computed or slept.
+
+        Waiting for a CPU does not count, so that a busy machine causes no hang.
+        """
         for listener in waits.listeners:
             listener()
         self._looked_s = time.monotonic()

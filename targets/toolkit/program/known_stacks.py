@@ -1,4 +1,7 @@
-"""Recognizes the repeats of a crash without a stack, whose symbols cost far more than a restart."""
+"""Recognizes the repeats of a crash by a report without symbols.
+
+A stack with symbols costs Rust and the sanitizers about twenty times as much as a restart.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +64,9 @@ class KnownStacks:
         """Return the full report of an earlier crash like this one, or None if it needs its own."""
         key = _key(code, brief)
         self._repeats[key] += 1
-        return self._reports.get(key) if self._repeats[key] % INTERVAL else None
+        if self._repeats[key] % INTERVAL == 0:
+            return None
+        return self._reports.get(key)
 
     def add(self, code: int | None, brief: str, full: str) -> None:
         """Remember the two reports of one crash."""

@@ -1,4 +1,4 @@
-"""What differs between the languages of programs: literals, calls, and the signal for a stack.
+"""The differences between the languages of programs: literals, calls and stack signals.
 
 The calls are those of the glue that `fuzz new --language` writes, so they compile in its file.
 """
@@ -45,7 +45,9 @@ class Language:
 
     def constructor(self, owner: str, method: str) -> str:
         """Return the function that makes an object."""
-        return f"new {owner.title()}" if method == "new" else f"{owner.title()}.{method}"
+        if method == "new":
+            return f"new {owner.title()}"
+        return f"{owner.title()}.{method}"
 
     def method_call(self, owner: str, method: str, variable: str, arguments: str) -> str:
         """Return the expression that calls a method."""
@@ -57,7 +59,9 @@ class Language:
         if isinstance(value, int):
             return str(value)
         pieces = [(self.quoted(piece), count) for piece, count in repetitions(value)]
-        return self.text(pieces) if isinstance(value, str) else self.data(pieces)
+        if isinstance(value, str):
+            return self.text(pieces)
+        return self.data(pieces)
 
     def text(self, pieces: Pieces) -> str:
         """Return the expression for a text."""
@@ -129,8 +133,9 @@ class Rust(Language):
     def data(self, pieces: Pieces) -> str:
         """Return an expression of the type `&[u8]`."""
         pieces = [(f"b{piece}", count) for piece, count in pieces]
-        if len(pieces) > 1 and pieces[0][1] == 1:
-            pieces[0] = (f"&{pieces[0][0]}", 1)
+        first, count = pieces[0]
+        if len(pieces) > 1 and count == 1:  # `text` makes a slice only of a reference
+            pieces[0] = (f"&{first}", 1)
         return self.text(pieces)
 
     def texts(self, items: Sequence[str]) -> str:
@@ -241,8 +246,9 @@ class JavaScript(Language):
 
     def data(self, pieces: Pieces) -> str:
         """Return a buffer."""
-        encoding = ', "latin1"' if any("\\x" in piece for piece, _ in pieces) else ""
-        return f"Buffer.from({self.text(pieces)}{encoding})"
+        if any("\\x" in piece for piece, _ in pieces):  # by default, it would encode them as UTF-8
+            return f'Buffer.from({self.text(pieces)}, "latin1")'
+        return f"Buffer.from({self.text(pieces)})"
 
 
 LANGUAGES: Final = {language.name: language for language in (Rust(), Go(), C(), JavaScript())}

@@ -106,8 +106,14 @@ class Interface:
         """
         has_open = f"{self.name}.{OPEN}" in listed
         excused = (CLOSE, NEW) if has_open else (CLOSE,)
-        needed = (one for one in self.operations if not (one.is_optional or one.has_alternative))
-        return [one.name for one in needed if one.method not in excused and one.name not in listed]
+        needed = (
+            operation.name
+            for operation in self.operations
+            if not (
+                operation.is_optional or operation.has_alternative or operation.method in excused
+            )
+        )
+        return [name for name in needed if name not in listed]
 
     def operation(self, name: str) -> Operation:
         """Return the operation with a name."""

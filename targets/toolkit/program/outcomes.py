@@ -35,7 +35,10 @@ class Cause(enum.Enum):
 
 
 class ProgramCrash(Exception):
-    """A call has no reply. The harness derives the crash ID from the stacks in `outputs`."""
+    """A call has no reply. The harness derives the crash ID from the stacks in `outputs`.
+
+    This is no `Violation`, to which a check would attach the rule that it was judging.
+    """
 
     def __init__(self, cause: Cause, output: str, code: int | None = None) -> None:
         super().__init__(cause.value)

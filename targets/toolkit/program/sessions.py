@@ -42,7 +42,8 @@ def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange
             time_ms = request.time_ms
         if operation.method in CONSTRUCTORS:
             made += 1
-            variables[request.number] = interface.name + (str(made) if made > 1 else "")
+            suffix = str(made) if made > 1 else ""
+            variables[request.number] = interface.name + suffix
         code = _statement(language, operation, request, variables.get(request.number, ""))
         is_silent = reply == Reply(Status.OK, None) and index < len(exchanges)
         found.append(Step(code, "" if is_silent else _outcome(language, operation, reply)))
@@ -101,7 +102,8 @@ def _outcome(language: Language, operation: Operation, reply: Reply | None) -> s
             break
     if operation.returns_time and type(reply.value) is int:
         text += f", which is {_date(reply.value)}"
-    return f"{COMMENT}{'returns' if reply.status is Status.OK else 'rejects it with'} {text}"
+    verb = "returns" if reply.status is Status.OK else "rejects it with"
+    return f"{COMMENT}{verb} {text}"
 
 
 def in_language(language: Language, expectation: str) -> str:
@@ -125,15 +127,22 @@ def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
     if isinstance(value, list):
         yield "["
         for index, item in enumerate(value):
-            yield ", " if index else ""
-            yield from _pieces(language, item, depth - 1) if depth else "…"
+            if index:
+                yield ", "
+            if depth:
+                yield from _pieces(language, item, depth - 1)
+            else:
+                yield "…"
         yield "]"
     elif isinstance(value, ErrorValue):
         yield f"error({language.quoted(str(value))})"
     elif isinstance(value, str | bytes):
         for index, (piece, count) in enumerate(repetitions(value)):
-            yield " + " if index else ""
-            yield language.quoted(piece[:MOST_OUTCOME]) + (f" * {count}" if count > 1 else "")
+            if index:
+                yield " + "
+            yield language.quoted(piece[:MOST_OUTCOME])
+            if count > 1:
+                yield f" * {count}"
     elif value is None:
         yield language.null
     else:

@@ -94,4 +94,6 @@ def read(table: Mapping[str, Any], folder: pathlib.Path, where: str) -> ProgramS
 
 def _as_identifier(text: str) -> str:
     word = re.sub(r"[^A-Za-z0-9_]", "_", text)
-    return f"_{word}" if word[0].isdigit() or keyword.iskeyword(word) else word
+    if word[0].isdigit() or keyword.iskeyword(word):
+        return f"_{word}"
+    return word

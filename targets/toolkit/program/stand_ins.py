@@ -129,4 +129,6 @@ def milliseconds(seconds: float) -> int:
 
 def _now_ms() -> int:
     simulation = surroundings.current()
-    return PARSERS_TIME_MS if simulation is None else milliseconds(simulation.clock.time())
+    if simulation is None:
+        return PARSERS_TIME_MS
+    return milliseconds(simulation.clock.time())

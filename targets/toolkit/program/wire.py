@@ -1,4 +1,8 @@
-"""The lines that fuzzfarm and a program exchange. See docs/reference/programs.md."""
+"""The lines that fuzzfarm and a program exchange. See docs/reference/programs.md.
+
+Values are words with hexadecimal digits, because JSON has no bytes, and Rust and C have no parser
+for it without a library.
+"""
 
 from __future__ import annotations
 
@@ -95,10 +99,10 @@ def greeting_in(line: bytes) -> Greeting:
         raise MalformedError(
             f"is {quoted(line)}, and not `fuzzfarm {VERSION} LANGUAGE OPERATION...`"
         )
-    if words[1] != str(VERSION):
-        raise MalformedError(f"is of protocol version {words[1]}, and not of version {VERSION}")
-    listed = frozenset(words[3:])
-    return Greeting(words[2], listed - {FORWARD_ONLY}, FORWARD_ONLY in listed)
+    _, version, language, *listed = words
+    if version != str(VERSION):
+        raise MalformedError(f"is of protocol version {version}, and not of version {VERSION}")
+    return Greeting(language, frozenset(listed) - {FORWARD_ONLY}, FORWARD_ONLY in listed)
 
 
 def reply_in(line: bytes) -> Reply:

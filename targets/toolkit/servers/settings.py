@@ -149,8 +149,9 @@ class ServerSettings:
 
         The field itself is not scaled, because it is stored with crashes and exported tests.
         """
-        is_default = self.start_seconds == _DEFAULT_START_S
-        return deadlines.scaled(self.start_seconds) if is_default else self.start_seconds
+        if self.start_seconds == _DEFAULT_START_S:
+            return deadlines.scaled(self.start_seconds)
+        return self.start_seconds
 
 
 def from_record(record: Mapping[str, Any]) -> ServerSettings:

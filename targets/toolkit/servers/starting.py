@@ -75,7 +75,7 @@ def start(
     can_mirror = bool(settings.project) and private_files.are_needed()
     for left in reversed(range(TRIES)):
         port = free_port()
-        begins = [it.size() for it in logs]
+        begins = [output.size() for output in logs]
         spawn(tree, settings, launch(port), log)
         if _await_ready(tree, settings.start_seconds, ready, port):
             observed = Observed(tree, port, logs)

@@ -353,7 +353,8 @@ class World:
         self.loop.end(life)
         for close in life.closers:
             with contextlib.suppress(Exception):
-                if inspect.isawaitable(result := close()):
+                result = close()
+                if inspect.isawaitable(result):
                     self._closing.append((life, result))
 
     def note_end(self, main: asyncio.Task[Any]) -> None:
@@ -364,6 +365,8 @@ class World:
     def _handle_error(self, _loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         error = context.get("exception")
         handle = context.get("handle")
-        life = context.get("life") if handle is None else handle._context.get(LIFE)
+        life = context.get("life")
+        if handle is not None:
+            life = handle._context.get(LIFE)
         if isinstance(error, Exception) and not self.tolerates(error, life):
             self._failures.append(error)

@@ -4,6 +4,9 @@ When all tasks are waiting, the clock jumps to the next scheduled event. The sta
 functions, such as `sleep`, `start_server` and `create_datagram_endpoint`, work as usual, but use a
 simulated `Network`. Callbacks run in the order in which they were scheduled, so the same program
 always produces the same history.
+
+The event loop of detangle 0.1 would not do: it cannot cut a link in one direction, reject traffic,
+or deliver a late datagram to a restarted program.
 """
 
 from __future__ import annotations

@@ -2,6 +2,7 @@
 
 `threading.Timer`, `Event.wait`, `Queue.get` and `Semaphore.acquire` all wait in `Condition.wait`,
 so replacing that method and `time.sleep` covers them. Other threads keep the real functions.
+Locks and `select` stay real, so a thread must not sleep under a lock that its caller needs.
 """
 
 from __future__ import annotations
@@ -193,7 +194,8 @@ class ThreadTimers:
         """Count a wait of no length, and return whether it ends without any time passing."""
         if timeout is None or timeout > 0:
             return False
-        if (now_s := self._clock.monotonic()) > self._polled_s:
+        now_s = self._clock.monotonic()
+        if now_s > self._polled_s:
             self._polled_s = now_s
             self._polls = 0
         self._polls += 1
@@ -222,9 +224,8 @@ class ThreadTimers:
         state = self._threads.get(threading.current_thread())
         if state is None:
             self.run_until(sleep.deadline_s, lambda: sleep.is_over)
-            if sleep.deadline_s == math.inf and not sleep.gate.acquire(
-                timeout=other_threads.PATIENCE_S
-            ):
+            is_endless = sleep.deadline_s == math.inf
+            if is_endless and not sleep.gate.acquire(timeout=other_threads.PATIENCE_S):
                 raise RuntimeError("the call waits forever, because all threads are waiting")
             return
         state.sleep = sleep
