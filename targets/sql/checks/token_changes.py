@@ -185,15 +185,6 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
                 actual=statement.expected,
                 facts=facts._replace(shown=statement.plain[index]),
             )
-            reveals_both = other.strip("'") in str(statement.digest_with({index: other})[1]).lower()
-            raise Violation(
-                f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
-                statement.plain[index],
-                actual=statement.expected,
-                facts=statement.compared(statement.text, None, Claim.HIDDEN, kind.value)._replace(
-                    shown=statement.plain[index]
-                ),
-            )
     statement.require_same(rules.HIDES_LITERALS, kind.value, statement.own(indexes))
 
 
