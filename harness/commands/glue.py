@@ -131,8 +131,9 @@ def _ignore(folder: pathlib.Path) -> None:
     line = f"/{folder.name}/".encode()
     content = file.read_bytes() if file.exists() else b""
     if line not in content.splitlines():
-        gap = b"\n" if content and not content.endswith(b"\n") else b""
-        file.write_bytes(content + gap + line + b"\n")
+        if content and not content.endswith(b"\n"):
+            content += b"\n"
+        file.write_bytes(content + line + b"\n")
 
 
 def _rust(request: _Request) -> Glue:

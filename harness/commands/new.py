@@ -90,8 +90,10 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     from fuzzfarm.targets.discovery import saved_subjects
     from fuzzfarm.targets.discovery.default_subjects import save_command
 
-    first, *others = interfaces = _interfaces_of(target, known)
-    interface = next((each for each in interfaces if each.name == (operation or first.name)), None)
+    interfaces = _interfaces_of(target, known)
+    first, *others = interfaces
+    wanted = operation or first.name
+    interface = next((each for each in interfaces if each.name == wanted), None)
     if interface is None:
         names = ", ".join(each.name for each in interfaces)
         raise FarmError(f"{target} has no operation {operation!r}: choose from {names}")

@@ -204,7 +204,8 @@ def _write(
             saved_subjects.save(subject["target"], code, {})
             saved.append(subject)
     counts = {"subject": len(saved), "function": len(added)}
-    if new := " and ".join(counted(count, noun) for noun, count in counts.items() if count):
+    new = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
+    if new:
         click.echo(f"added {new} to {os.path.relpath(file)}: `fuzz run` runs them", err=True)
     else:
         click.echo(f"{os.path.relpath(file)} is unchanged", err=True)

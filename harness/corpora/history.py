@@ -1,4 +1,8 @@
-"""The history of a check on one subject: its effort, its discoveries and its runs."""
+"""The history of a check on one subject: its effort, its discoveries and its runs.
+
+CPU time here is the time in a worker slot without the waits for a CPU, so it includes waits for a
+server. In a distributed run, it includes all waits. The gate neither reads nor writes a history.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,7 @@ class Learned:
 
     def merged(self, other: Learned) -> Learned:
         """Return the later facts with the traits of both, so that no machine can forget one."""
-        older, newer = sorted((self, other), key=lambda one: one.time_s)
+        older, newer = sorted((self, other), key=lambda learned: learned.time_s)
         both = Contract.from_record(newer.contract).before(Contract.from_record(older.contract))
         return dataclasses.replace(newer, contract=both.to_record())
 
@@ -170,7 +174,7 @@ def merged(first: History, second: History) -> History:
     The search is that of the one with the latest run, plus the effort and the finds of the runs
     that it lacks.
     """
-    older, newer = sorted((first, second), key=lambda one: (one.time_s, one.executions))
+    older, newer = sorted((first, second), key=lambda history: (history.time_s, history.executions))
     known = {entry.run for entry in newer.runs}
     # A full list has forgotten its earliest runs, but their effort is in its totals.
     since_s = newer.runs[0].time_s if len(newer.runs) >= MOST_RUNS else 0.0
@@ -199,7 +203,8 @@ def _add_finds(both: History, other: History, missing: list[RunEntry]) -> None:
         active_s = round(point.active_s + both.active_s - other.active_s, 3)
         return Discovery(max(executions, 0), max(active_s, 0.0), point.edges)
 
-    if (other.code, other.counts_once) == (both.code, both.counts_once):  # the same branches
+    has_same_branches = other.code == both.code and other.counts_once == both.counts_once
+    if has_same_branches:
         further = [shifted(point) for point in other.discoveries if point.edges > both.edges]
         both.discoveries = sorted((*both.discoveries, *further))[-MOST_DISCOVERIES:]
         both.edges = max(both.edges, other.edges)

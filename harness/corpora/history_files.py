@@ -90,11 +90,14 @@ def from_record(record: dict[str, Any]) -> History:
         job=str(record.get("job", "")),
         code=str(record.get("code", "")),
         files={str(path): str(digest) for path, digest in dict(record.get("files", {})).items()},
-        learned=_learned(record["learned"]) if "learned" in record else Learned(),
+        learned=_learned_in(record),
     )
 
 
-def _learned(record: dict[str, Any]) -> Learned:
+def _learned_in(history: dict[str, Any]) -> Learned:
+    if "learned" not in history:
+        return Learned()
+    record = history["learned"]
     contract = Contract.from_record(record["contract"])
     results = [
         FeatureResult(

@@ -27,5 +27,6 @@ def recent_edges(history: History) -> int:
 def may_remove(history: History, edges: int) -> bool:
     """Return whether a job that now reaches so many branches may call inputs redundant."""
     before = recent_edges(history)
-    is_stray = before - edges <= STRAY_EDGES and 2 * edges > before
+    keeps_most = 2 * edges > before
+    is_stray = before - edges <= STRAY_EDGES and keeps_most
     return is_stray or edges >= REGAINED * before

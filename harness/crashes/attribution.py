@@ -52,7 +52,7 @@ class _Bug:
             # The frames of an imported crash may hold any text, and these names become paths.
             module, function = (re.sub(r"[^\w.]", "_", name[:200]) for name in names)
             site = CodeName(module, function, CodeName.parse(subject).folders)
-            parts = dataclasses.replace(parts, place="", type=parts.type.rpartition(".")[2])
+            parts = dataclasses.replace(parts, place="", type=_last_part(parts.type))
         return cls(site, hashlib.sha256(parts.line.encode()).hexdigest()[:12])
 
     @classmethod
@@ -64,7 +64,7 @@ class _Bug:
         """Whether the function is no longer defined where it has failed."""
         if self.site is None:
             return False
-        return lineage.is_gone(self.site) or lineage.definition(self.site)[:2] != self.site[:2]
+        return lineage.is_gone(self.site) or not _is_defined_at(self.site, self.site)
 
     def continues(self, old: _Bug) -> bool:
         """Return whether this is the bug `old` of the same subject, perhaps in moved code."""
@@ -74,9 +74,15 @@ class _Bug:
             return self.site == old.site
         # If a module moves with two functions that fail alike, each keeps its own crash.
         namesake = self.site._replace(qualname=old.site.qualname)
-        if not lineage.is_gone(namesake) and lineage.definition(namesake)[:2] != self.site[:2]:
+        if not lineage.is_gone(namesake) and not _is_defined_at(namesake, self.site):
             return False
         return old.has_left
+
+
+def _is_defined_at(name: CodeName, site: CodeName) -> bool:
+    """Return whether a name leads to the definition `site`, in whichever folders it is found."""
+    definition = lineage.definition(name)
+    return definition.module == site.module and definition.qualname == site.qualname
 
 
 def attributed(occurrence: Occurrence, found: Found) -> Occurrence:
@@ -144,7 +150,8 @@ def is_moved(crash: Crash, failure: Failure) -> bool:
     if not has_moved(crash):
         return False
     selection = crash.example.witness.selection
-    package = CodeName.parse(selection.partition("://")[2]).module.partition(".")[0]
+    _, _, name = selection.partition("://")
+    package = CodeName.parse(name).module.partition(".")[0]
     bug = _Bug.of(failure, (*crash.example.own, package), selection)
     return bug.continues(_Bug.of_crash(crash))
 
@@ -165,7 +172,9 @@ def settle(home: Home, occurrence: Occurrence) -> tuple[Occurrence, Crash | None
         return occurrence, None
     code = code_in(occurrence.subject)
     bug = _Bug.of(occurrence.failure, occurrence.own, occurrence.subject)
-    decided = rulings.read(occurrence.decisions) if occurrence.decisions else rulings.NONE
+    decided = rulings.NONE
+    if occurrence.decisions:
+        decided = rulings.read(occurrence.decisions)
     claims = _Claims(occurrence, bug, decided)
     if code is not None:
         # A kept input runs on every subject, but passes its ID on only to its own.
@@ -179,9 +188,13 @@ def settle(home: Home, occurrence: Occurrence) -> tuple[Occurrence, Crash | None
         return occurrence, usual if is_outdated else None
     if any(item.crash == occurrence.crash for item in decided.merged):
         return occurrence, None
-    text = json.dumps(occurrence.failure.kind)
-    stored = list(subject_identity.crashes_of(home, occurrence.target, text))
-    for crash in sorted(stored, key=lambda one: (exact_fingerprint(one) != line, one.first_s)):
+    quoted_kind = json.dumps(occurrence.failure.kind)
+    stored = list(subject_identity.crashes_of(home, occurrence.target, quoted_kind))
+
+    def precedence(crash: Crash) -> tuple[bool, float]:
+        return exact_fingerprint(crash) != line, crash.first_s
+
+    for crash in sorted(stored, key=precedence):
         whole = rulings.whole(crash)
         if (code is not None or _follows_moves(crash)) and claims.is_of(whole, line):
             is_outdated = exact_fingerprint(crash) != line and not crash.split
@@ -242,11 +255,21 @@ def _earlier_ids(occurrence: Occurrence, bug: _Bug, code: CodeName) -> Iterator[
                 yield dataclasses.replace(scope, owner=str(name)).id_of(parts.line)
             continue
         for site in lineage.earlier(occurrence.target, bug.site):
-            words, space, place = parts.place.rpartition(" ")
-            old = site.module.rpartition(".")[2]
-            if "." in place:
-                old += f".{site.qualname.rpartition('.')[2]}"
-            yield scope.id_of(dataclasses.replace(parts, place=words + space + old).line)
+            place = _moved_place(parts.place, site)
+            yield scope.id_of(dataclasses.replace(parts, place=place).line)
+
+
+def _moved_place(place: str, site: CodeName) -> str:
+    """Return the place of a fingerprint with its `module` or `module.function` set to `site`."""
+    words, space, name = place.rpartition(" ")
+    moved = _last_part(site.module)
+    if "." in name:
+        moved += f".{_last_part(site.qualname)}"
+    return words + space + moved
+
+
+def _last_part(dotted_name: str) -> str:
+    return dotted_name.rpartition(".")[-1]
 
 
 def _package_of(code: CodeName) -> str:
@@ -301,7 +324,8 @@ class _Claims:
         if isinstance(crash, Crash):
             is_own = has_subject(crash, self.occurrence.subject)
             return is_own or self._shares_code(_Bug.of_crash(crash).site)
-        if items := [item for item in self.decided.accepted_subjects if item.crash == name]:
+        items = [item for item in self.decided.accepted_subjects if item.crash == name]
+        if items:
             sites = (CodeName.parse(item.site) for item in items if item.site)
             return any(map(self._is_covered_by, items)) or any(map(self._shares_code, sites))
         folder = self.occurrence.decisions

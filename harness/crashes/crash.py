@@ -430,7 +430,7 @@ def _newest(a: Mapping[str, _Fact], b: Mapping[str, _Fact]) -> dict[str, _Fact]:
 def _preference(crash: Crash) -> tuple[object, ...]:
     """Return a sort key that puts the better example first. Only equal examples have equal keys."""
     example = crash.example
-    demonstration = crash.example.failure.demonstration
+    demonstration = example.failure.demonstration
     rest = json.dumps([crash.fingerprint, example_record(example), example.failure.text])
     return (
         -example.replaced_s,

@@ -156,7 +156,9 @@ def follow(home: Home, crash: Crash) -> Crash:
     def updated(known: Crash) -> Crash:
         return subject_identity.with_setting(subject_identity.followed(known))
 
-    return crash if updated(crash) == crash else updated(add(home, crash.id, updated))
+    if updated(crash) == crash:
+        return crash
+    return updated(add(home, crash.id, updated))
 
 
 def advice(home: Home) -> str:

@@ -56,7 +56,11 @@ def at_stake(contract: Contract) -> Contract:
 def open_crashes(selected: Selected, home: Home) -> list[Crash]:
     """Return the open crashes of a job's subject."""
     crashes = subject_identity.crashes_of(home, selected.found.name, '"code://')
-    return [one for one in crashes if one.is_open and subject_identity.was_seen_on(one, selected)]
+    return [
+        crash
+        for crash in crashes
+        if crash.is_open and subject_identity.was_seen_on(crash, selected)
+    ]
 
 
 def of_failures(selected: Selected, home: Home) -> Iterator[Contract]:
@@ -77,7 +81,8 @@ def _of_histories(selected: Selected, home: Home) -> Iterator[Contract]:
     for record in subject_identity.history_records(home.root, selected.found.name):
         # A damaged history is ignored here as it is by its job.
         with contextlib.suppress(ValueError, LookupError, TypeError):
-            subject, pin, _ = str(record["job"]).partition("@")[2].partition("==")
+            _, _, subject_and_version = str(record["job"]).partition("@")
+            subject, pin, _ = subject_and_version.partition("==")
             if not pin and _is_of(selected, home, subject):
                 learned = record["learned"]
                 found.append((float(learned["time_s"]), Contract.from_record(learned["contract"])))

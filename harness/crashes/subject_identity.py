@@ -30,7 +30,8 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.discovery.selection import Selected
 
 _CALLABLE: Final = re.compile(
-    rf"({CODE}|name)://(\w[\w.]{{0,199}}:\w[\w.()]{{0,199}}(?:\?(?!.*%00)[^\0]*)?)"
+    rf"(?P<scheme>{CODE}|name)://"
+    r"(?P<name>\w[\w.]{0,199}:\w[\w.()]{0,199}(?:\?(?!.*%00)[^\0]*)?)"
 )
 _HARNESS: Final = re.compile(r"file://(\w[^?\0]{0,199}\.py(?:\?.*)?)")
 _SELECTION: Final = re.compile(r"([\w-]+)(:[\w-]+@)(.+?)(==[\w.!+-]+)?")
@@ -40,7 +41,9 @@ _MAX_HISTORY_BYTES: Final = 1 << 20
 def code_in(subject: str) -> CodeName | None:
     """Return the function or class that a `code://` subject names, or None for other subjects."""
     found = _CALLABLE.fullmatch(subject)
-    return CodeName.parse(found[2]) if found and found[1] == CODE else None
+    if found is None or found["scheme"] != CODE:
+        return None
+    return CodeName.parse(found["name"])
 
 
 def is_followed(subject: str) -> bool:
@@ -56,10 +59,10 @@ def setting_of(target: str) -> tuple[str, ...]:
 def current_subject(target: str, subject: str, setting: Sequence[str] = ()) -> str:
     """Return today's name of a subject that was stored with this result of `setting_of`."""
     if found := _CALLABLE.fullmatch(subject):
-        name = CodeName.parse(found[2])
+        name = CodeName.parse(found["name"])
         new = lineage.current(target, name, tuple(map(CodeName.parse, setting)))
         if new != name:
-            return f"{found[1]}://{new.in_place_of(found[2])}"
+            return f"{found['scheme']}://{new.in_place_of(found['name'])}"
     elif found := _HARNESS.fullmatch(subject):
         file, options = user_code.split_options(found[1])
         if moved := _moved_file(user_code.project_root(), file):
@@ -69,7 +72,9 @@ def current_subject(target: str, subject: str, setting: Sequence[str] = ()) -> s
 
 @functools.cache
 def _moved_file(root: pathlib.Path, file: str) -> renames.Location | None:
-    return None if (root / file).exists() else renames.latest(root, renames.Location(file))
+    if (root / file).exists():
+        return None
+    return renames.latest(root, renames.Location(file))
 
 
 def current_selection(selection: str, setting: Sequence[str] = ()) -> str:
@@ -90,7 +95,10 @@ def followed(crash: Crash) -> Crash:
     if subjects == set(crash.subjects):
         return crash
     current = functools.partial(current_selection, setting=example.setting)
-    others = (dataclasses.replace(one, selection=current(one.selection)) for one in crash.witnesses)
+    others = (
+        dataclasses.replace(witness, selection=current(witness.selection))
+        for witness in crash.witnesses
+    )
     return dataclasses.replace(
         crash,
         example=dataclasses.replace(example, selection=current(example.selection)),
@@ -139,12 +147,19 @@ def by_subject(crashes: Sequence[Crash]) -> list[list[Crash]]:
     parts: dict[CodeName | None, list[Crash]] = {}
     for crash in crashes:
         code = _code_of(followed(crash))
-        parts.setdefault(code and lineage.definition(code), []).append(crash)
+        definition = lineage.definition(code) if code else None
+        parts.setdefault(definition, []).append(crash)
     return list(parts.values())
 
 
 def _code_of(crash: Crash) -> CodeName | None:
-    return code_in(crash.example.selection.partition("@")[2].partition("==")[0])
+    return code_in(_subject_in(crash.example.selection))
+
+
+def _subject_in(selection: str) -> str:
+    """Return the `SUBJECT` of `TARGET:CHECK@SUBJECT==VERSION`."""
+    _, _, subject = selection.partition("@")
+    return subject.partition("==")[0]
 
 
 def earlier_names(selected: Selected, home: Home | None = None) -> tuple[str, ...]:
@@ -158,7 +173,8 @@ def earlier_names(selected: Selected, home: Home | None = None) -> tuple[str, ..
     if code is None:
         return ()
     names = list(lineage.earlier(target, code))
-    for stored, setting in _stored_names(home.root, target).items() if home else ():
+    stored_names = _stored_names(home.root, target) if home else {}
+    for stored, setting in stored_names.items():
         if stored != code and is_same(target, f"{CODE}://{stored}", subject, setting):
             names.append(stored)
     return tuple(f"{CODE}://{name.in_place_of(subject)}" for name in dict.fromkeys(names))
@@ -168,7 +184,7 @@ def earlier_names(selected: Selected, home: Home | None = None) -> tuple[str, ..
 def _stored_names(root: pathlib.Path, target: str) -> dict[CodeName, tuple[str, ...]]:
     """Return the subjects of a state directory, each with the setting of its time."""
     jobs = [str(record.get("job")) for record in history_records(root, target)]
-    subjects = (job.partition("@")[2].partition("==")[0] for job in jobs)
+    subjects = map(_subject_in, jobs)
     fuzzed = list(filter(None, map(code_in, subjects)))
     # A history has no record of the setting, so all that has been fuzzed stands for it.
     names = dict.fromkeys(fuzzed, tuple(map(str, fuzzed)))
@@ -205,7 +221,8 @@ def name_on_base(selected: Selected, change: Changes) -> str | None:
     code = code_in(selected.subject_name)
     if code is None:
         return None
-    old = lineage.in_revision(selected.found.name, code, change.commit) if change.commit else None
-    if old is None or old == code:
-        return selected.subject_name.partition("://")[2]
-    return old.in_place_of(selected.subject_name)
+    if change.commit:
+        old = lineage.in_revision(selected.found.name, code, change.commit)
+        if old is not None and old != code:
+            return old.in_place_of(selected.subject_name)
+    return selected.subject_name.removeprefix(f"{CODE}://")

@@ -60,7 +60,8 @@ class Demonstration:
         """A number that is lower for the better of two examples of one crash."""
         severity = [*Severity].index(self.severity or Severity.WRONG_ANSWER)
         standing = severity * len(InputClass) + [*InputClass].index(self.input_class)
-        return 2 * standing + (not self.is_convincing)
+        # Being convincing only decides between examples of one severity and one class of input.
+        return 2 * standing if self.is_convincing else 2 * standing + 1
 
     @property
     def is_ideal(self) -> bool:
@@ -71,8 +72,13 @@ class Demonstration:
     @property
     def given(self) -> str:
         """The needs that the summary does not name, as a phrase that follows a comma, or ""."""
-        *others, last = [need for need in self.needs if need not in self.summary] or [""]
-        return last and f", given {' and '.join(filter(None, (', '.join(others), last)))}"
+        unnamed = [need for need in self.needs if need not in self.summary]
+        if not unnamed:
+            return ""
+        *others, last = unnamed
+        if not others:
+            return f", given {last}"
+        return f", given {', '.join(others)} and {last}"
 
     def texts(self) -> Iterator[str]:
         """Yield each text that could contain a secret."""
@@ -131,7 +137,7 @@ class Demonstration:
             summary=str(record["summary"]),
             expected=str(record["expected"]),
             needs=tuple(map(str, record["needs"])),
-            session=tuple(Step(str(one["code"]), str(one["outcome"])) for one in record["session"]),
+            session=tuple(map(_step, record["session"])),
             language=str(record.get("language", "")),
             is_rejection=bool(record["is_rejection"]),
             line=_line(record["line"]) if record["line"] else None,
@@ -139,6 +145,10 @@ class Demonstration:
             changed=_line(record["changed"]) if record["changed"] else None,
             test=_test(record["test"]) if record["test"] else None,
         )
+
+
+def _step(record: Mapping[str, Any]) -> Step:
+    return Step(str(record["code"]), str(record["outcome"]))
 
 
 def _line(record: Mapping[str, Any]) -> SourceLine:

@@ -153,7 +153,9 @@ class Failure:
     @property
     def weakness(self) -> int:
         """A number that is lower for the more convincing of two failures with one fingerprint."""
-        return self.demonstration.weakness if self.demonstration else UNASSESSED
+        if self.demonstration is None:
+            return UNASSESSED
+        return self.demonstration.weakness
 
     @property
     def short_text(self) -> str:

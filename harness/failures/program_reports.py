@@ -53,19 +53,21 @@ def _of_death(code: int | None, output: str) -> Failure:
     if found.frames and not any(_HANDLER.fullmatch(frame.function) for frame in found.frames):
         return found
     # The stack ends in the glue, which also prints one for an abort or an overflow in Rust.
-    tool = found.tool if found.tool not in ("", server_reports.TOOL) else report.PROGRAM
-    about = "" if tool == report.PROGRAM and _stack_in(output) else found.about
-    message = about if tool == report.PROGRAM else found.message
-    return blamed(report.failure(tool, found.type, message, _stack_in(output), about))
+    frames = _stack_in(output)
+    if found.tool not in ("", server_reports.TOOL, report.PROGRAM):
+        return blamed(report.failure(found.tool, found.type, found.message, frames, found.about))
+    about = "" if frames else found.about
+    return blamed(report.failure(report.PROGRAM, found.type, about, frames, about))
 
 
 def _of_hang(outputs: Sequence[str], earlier: Sequence[Sequence[str]]) -> Failure:
     """Return a hang in the innermost loop that all stacks share, or in that of a known hang."""
-    first, *others = [frames for frames in map(_stack_in, outputs) if frames] or [()]
+    samples = [frames for frames in map(_stack_in, outputs) if frames]
+    first = samples[0] if samples else ()
     for known in (_of_hang(each, ()) for each in earlier):
         if known.culprit and any(_is_same(known.frames[-1], frame) for frame in first):
             return known
-    for frames in others:
+    for frames in samples[1:]:
         pairs = itertools.takewhile(lambda pair: _is_same(*pair), zip(first, frames, strict=False))
         first = tuple(frame for frame, _ in pairs) or first
     found = in_loop(report.failure(report.PROGRAM, report.HANG, "", first))
@@ -76,18 +78,22 @@ def _of_hang(outputs: Sequence[str], earlier: Sequence[Sequence[str]]) -> Failur
     return dataclasses.replace(found, frames=first[: last + 1])
 
 
-def _is_same(one: Frame, other: Frame) -> bool:
-    return (one.module, one.function) == (other.module, other.function)
+def _is_same(frame: Frame, other: Frame) -> bool:
+    return frame.module == other.module and frame.function == other.function
 
 
 def _stack_in(output: str) -> tuple[Frame, ...]:
     """Return the frames in any kind of stack, outermost first, without those of the protocol."""
     lines = [line.strip() for line in plain_lines(output)]
     frames = stacks.own_frames(stacks.rust_backtrace(lines))
-    if not frames and (found := parsed_output(output) or last_trace(output)):
-        frames = found.frames
+    if not frames:
+        found = parsed_output(output) or last_trace(output)
+        frames = found.frames if found else ()
     frames = tuple(
         itertools.takewhile(lambda frame: not _HANDLER.fullmatch(frame.function), frames)
     )
     ends = [at for at, frame in enumerate(frames) if _DISPATCHER.fullmatch(frame.function)]
-    return frames[ends[-1] + 1 :] or frames if ends else frames
+    if not ends:
+        return frames
+    called = frames[ends[-1] + 1 :]
+    return called or frames

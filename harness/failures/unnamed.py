@@ -40,8 +40,9 @@ def notice(failure: Failure) -> tuple[str, ...]:
     """Return the lines that explain an unnamed failure, and none for any other."""
     if not is_unnamed(failure):
         return ()
-    is_server = failure.server and failure.tool != PROGRAM
-    fix = "have the server print a stack trace, or build it" if is_server else "build the code"
+    fix = "build the code"
+    if failure.server and failure.tool != PROGRAM:
+        fix = "have the server print a stack trace, or build it"
     return (
         "unnamed: no report shows where it failed, so this crash may be several bugs",
         f"  to separate them, {fix} with debug information and a sanitizer",

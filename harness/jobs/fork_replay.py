@@ -222,7 +222,8 @@ class ForkReplayer(Replayer):
             self._take(message, self._folder)
             # A fork exits after it reports `Refused`, and that exit must not be attributed to the
             # next input.
-            if isinstance(message, Ended if self._pid is not None else Ended | Refused):
+            cannot_begin = self._pid is None and isinstance(message, Refused)
+            if cannot_begin or isinstance(message, Ended):
                 return self._finish()
         if code is not None and self._pid == worker.pid:  # without a fork, nobody reports a death
             self._take(Ended(code), self._folder)
@@ -380,7 +381,8 @@ class ForkReplayer(Replayer):
                 if self._pid is None:  # a backend or a setup has a deadline of its own
                     self._began_s = time.monotonic()
                 else:
-                    self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
+                    self._began_s = time.monotonic()
+                    self._usage = own_time.Usage(self._pid)
                     self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]
             case messages.Replayed(failure=None):
@@ -422,7 +424,8 @@ class ForkReplayer(Replayer):
         elif self._nudges:
             if signal.SIGUSR1 in self._nudges:
                 self._is_waiting = self._used_s(self._pid) < self._timeout_s
-            self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
+            self._began_s = time.monotonic()
+            self._usage = own_time.Usage(self._pid)
             if (
                 self._nudges[0] == signal.SIGUSR1
                 and self._used_s(self._pid) > self._watchdog_limit_s

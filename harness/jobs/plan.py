@@ -203,7 +203,9 @@ class Job:
             if not (entry and entry.command and python_probe.is_python(entry)):
                 return None
         is_apart = clusters.entry_of(self.selected.subject) or self.selected.program
-        return packages.current() if self.usual_engine.is_python and not is_apart else None
+        if is_apart or not self.usual_engine.is_python:
+            return None
+        return packages.current()
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """Return the specification for a child process of this job that works in `folder`."""

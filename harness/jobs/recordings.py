@@ -12,7 +12,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.programs import expectations
 from fuzzfarm.harness.engines.programs.processes import call_recorder
@@ -66,11 +66,19 @@ def request_of(job: Job) -> RecordingRequest:
     )
 
 
+class _Inquiry(NamedTuple):
+    """A running recording, and the file of the earlier one that receives its answer."""
+
+    recorder: _Recorder
+    question: expectations.Question
+    file: pathlib.Path
+
+
 class Inquiries:
     """The recordings of the tests that name a failing callable. One runs at a time."""
 
     def __init__(self) -> None:
-        self._running: tuple[_Recorder, expectations.Question, pathlib.Path] | None = None
+        self._running: _Inquiry | None = None
         self._answered: set[tuple[pathlib.Path, str]] = set()
         """The names whose tests have run, in case the answer could not be stored."""
 
@@ -89,7 +97,7 @@ class Inquiries:
             if task is None:
                 self._answered.add((file, question.word))
                 return False
-            self._running = _Recorder(job, task), question, file
+            self._running = _Inquiry(_Recorder(job, task), question, file)
         return None
 
     def poll(self) -> bool:
@@ -108,7 +116,7 @@ class Inquiries:
     def close(self) -> None:
         """End the recording that is running, if any."""
         if self._running is not None:
-            self._running[0].close()
+            self._running.recorder.close()
             self._running = None
 
 

@@ -195,8 +195,8 @@ def _trace_batches(
             lost += 1
         else:
             _run_batch(job, [batch[position]], folder, limit_s, is_fatal=True)
-            done = done + 1
-            fatal = fatal + 1
+            done += 1
+            fatal += 1
             waiting += (
                 (part, limit_s) for part in (batch[:position], batch[position + 1 :]) if part
             )

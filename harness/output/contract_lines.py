@@ -22,9 +22,8 @@ MOST_WORDS: Final = 2
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
     """Yield a table for each subject that has news."""
     for contract in contracts:
-        rows = [
-            *_rows(contract, is_whole=is_verbose or bool(contract.saved_in), folds=not is_verbose)
-        ]
+        is_whole = is_verbose or bool(contract.saved_in)
+        rows = list(_rows(contract, is_whole=is_whole, folds=not is_verbose))
         if rows:
             yield f"the contract of {short_form(contract.subject)}"
         for label, text in rows:
@@ -37,7 +36,9 @@ def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> 
 
 def changes(contract: ContractChecked) -> Iterator[str]:
     """Yield a notice for each change of a subject that was known before."""
-    for label, text in _rows(contract, is_whole=False) if contract.former_shape else ():
+    if not contract.former_shape:
+        return
+    for label, text in _rows(contract, is_whole=False):
         yield f"the contract of {short_form(contract.subject)}: {label} {text}"
 
 
@@ -48,13 +49,14 @@ def _rows(
         yield "shape", f'has changed from "{contract.former_shape}" to "{contract.shape}"'
     elif is_whole or not contract.former_shape:
         yield "shape", contract.shape
-    if traits := contract.provides if is_whole else contract.gained:
+    traits = contract.provides if is_whole else contract.gained
+    if traits:
         yield "provides", ", ".join(traits)
     for trait in contract.lost:
         yield "lost", f'{trait}: if that is intended, declare lacks = ["{trait}"]'
-    results = [
-        one for one in contract.features if is_whole or one["declaration"] in contract.changed
-    ]
+    results = contract.features
+    if not is_whole:
+        results = tuple(result for result in results if result["declaration"] in contract.changed)
     yield from _features(results, folds=folds)
     if contract.other_results:
         yield "results", "have changed, which fails nothing by itself; `fuzz diff` shows more"
@@ -65,9 +67,7 @@ def _rows(
 
 def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tuple[str, str]]:
     alike: dict[tuple[str, str], list[FeatureResult]] = {}
-    for result in sorted(
-        results, key=lambda one: (one["verdict"] != Holding.HOLDS, one["verdict"])
-    ):
+    for result in sorted(results, key=_holding_first):
         verdict = result["verdict"]
         key = result["declaration"].partition(" = ")[0]
         common = result["detail"] if verdict == Holding.UNDECIDED else key
@@ -80,13 +80,17 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
             has_folded |= verdict == Holding.DIFFERS
             yield verdict, _joined(own)
         elif verdict == Holding.HOLDS:
-            yield from (
-                (verdict, f"{one['declaration']} ({counted(one['cases'], 'case')})") for one in own
-            )
+            for result in own:
+                yield verdict, f"{result['declaration']} ({counted(result['cases'], 'case')})"
         else:
-            yield from ((verdict, f"{one['declaration']}: {_cut(one['detail'])}") for one in own)
+            for result in own:
+                yield verdict, f"{result['declaration']}: {_cut(result['detail'])}"
     if has_folded:
         yield "", "-v shows a counterexample for each word that differs"
+
+
+def _holding_first(result: FeatureResult) -> tuple[bool, str]:
+    return result["verdict"] != Holding.HOLDS, result["verdict"]
 
 
 def _joined(results: Sequence[FeatureResult]) -> str:
@@ -103,7 +107,9 @@ def _joined(results: Sequence[FeatureResult]) -> str:
 
 
 def _cut(detail: str) -> str:
-    return f"{detail[:MOST_DETAIL]} …" if len(detail) > MOST_DETAIL else detail
+    if len(detail) <= MOST_DETAIL:
+        return detail
+    return f"{detail[:MOST_DETAIL]} …"
 
 
 def worth_saving(contracts: Sequence[ContractChecked]) -> bool:

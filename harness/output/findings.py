@@ -142,9 +142,10 @@ def _fitting(
     size = len(whole) + len(lenient) + 2  # the count of the others, and an empty line
     shown = [first]
     for group, heading in zip(rest, [*ranked_lines.headings(groups)][1:], strict=True):
-        if group.harm != Harm.LENIENCY:
+        is_lenient = group.harm == Harm.LENIENCY
+        if not is_lenient:
             size += len(heading) + len([*_briefly(record, group, old, layout)])
-        if group.harm == Harm.LENIENCY or size <= layout.most_ranked or len(shown) < WHOLE:
+        if is_lenient or size <= layout.most_ranked or len(shown) < WHOLE:
             shown.append(group)
     return shown
 
@@ -158,9 +159,10 @@ def _count_line(
     left = [group for group in groups if group not in shown]
     if tiers := ranked_lines.by_tier(left):
         return f"{counted(len(left), 'more group')}{tiers}; see `triage list{option}`"
-    hidden = f", of which the last {len(left):,} are not shown" if left else ""
-    listing = f"`triage list --all{option}` lists every crash"
-    return f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; {listing}"
+    counts = f"{total:,} crashes in {counted(len(groups), 'group')}"
+    if left:
+        counts += f", of which the last {len(left):,} are not shown"
+    return f"{counts}; `triage list --all{option}` lists every crash"
 
 
 def _short_reproducers(

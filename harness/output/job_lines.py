@@ -168,8 +168,8 @@ def _was_starting(record: RunRecord, lanes: list[str]) -> bool:
 
 def _totals(record: RunRecord, lanes: list[str]) -> Iterator[str]:
     ends = [record.finished[job] for job in lanes]
-    executions = sum(it.executions for it in ends)
-    active_s = max(it.active_s for it in ends)
+    executions = sum(end.executions for end in ends)
+    active_s = max(end.active_s for end in ends)
     yield f"{counted(executions, ends[0].unit)} in {active_s:.1f} s"
     if ends[0].unit != "execution":
         return

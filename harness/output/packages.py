@@ -52,8 +52,8 @@ def reached(lanes: Sequence[JobFinished]) -> str:
         return ""
     api = max(reports, key=lambda it: it["reached"])
     count = api["reached"] + len(api["unreached"]) - len(_unreached(lanes))
-    edges = max(it.edges for it in lanes)
-    total = max(it["branches"] for it in reports)
+    edges = max(lane.edges for lane in lanes)
+    total = max(report["branches"] for report in reports)
     branches = f" and {min(edges / total, 1):.0%} of {total:,} branches" if total else ""
     if edges and not total:  # without atheris, and for a class, the total is not known
         branches = f" and {counted(edges, 'branch', 'es')}"
@@ -82,7 +82,8 @@ def reach(lanes: Sequence[JobFinished]) -> Iterator[str]:
 def recorded_tests(lanes: Sequence[JobFinished]) -> Iterator[str]:
     """Yield a line with the number of tests from which one job has learned, if any has run."""
     for end in lanes:
-        if end.api and (tests := end.api.get("tests")):
+        tests = end.api.get("tests") if end.api else None
+        if tests:
             ran = counted(tests["ran"], "test")
             yield f"  recorded {ran}, of which {tests['passed']:,} passed (`{tests['command']}`)"
             return

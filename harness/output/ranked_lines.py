@@ -27,7 +27,8 @@ _COUNTED_AS: Final[dict[str, str]] = {
 
 def line(group: CrashesGrouped, finding: Finding, age: str, width: int) -> str:
     """Return the one line of a group whose first crash has this finding and this age."""
-    more = f" (+{len(group.crashes) - 1})" if len(group.crashes) > 1 else ""
+    others = len(group.crashes) - 1
+    more = f" (+{others})" if others else ""
     if group.harm == Harm.LENIENCY:
         name = finding.package.partition(" ")[0] or finding.function or finding.fuzzed
         text = f"{age}{more}: {name} tolerates malformed input"

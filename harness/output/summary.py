@@ -58,10 +58,11 @@ def summary(
         ending.append(f"next: {command}")
     lines, ending = ([*fitting.fitted(part, layout.terminal)] for part in (lines, ending))
     # A contract is shown only once, and must not cost the crashes their details.
-    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - len(lines) + len(contracts)
+    used = len(lines) - len(contracts)
+    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - used
     most = sys.maxsize if layout.is_verbose else room - len(ending)
     screen = (fitting.rows() or SCREEN_LINES + 1) - 1  # the prompt takes a line
-    layout = layout._replace(most_ranked=screen - len(lines) + len(contracts) - len(ending))
+    layout = layout._replace(most_ranked=screen - used - len(ending))
     found = [*fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)]
     if layout.is_verbose:
         yield from (*found, *lines, *ending)

@@ -35,16 +35,14 @@ class Assignment:
 
     def applied(self, jobs: list[Job]) -> list[Job]:
         """Return the jobs with the crash IDs and contracts that they have on the user's machine."""
-        return [
-            dataclasses.replace(
-                job,
-                users_package=self.packages.get(job.selected.name, ""),
-                learned=Contract.from_record(self.learned.get(job.selected.name, {})).before(
-                    job.learned
-                ),
-            )
-            for job in jobs
-        ]
+        return [self._applied_to(job) for job in jobs]
+
+    def _applied_to(self, job: Job) -> Job:
+        name = job.selected.name
+        learned = Contract.from_record(self.learned.get(name, {}))
+        return dataclasses.replace(
+            job, users_package=self.packages.get(name, ""), learned=learned.before(job.learned)
+        )
 
     def optional_among(self, jobs: Sequence[Job]) -> frozenset[str]:
         """Return the names, with lane numbers, of the optional jobs."""

@@ -121,7 +121,9 @@ class Builder:
             # `command` has replaced the revision's own.
             selected = build_settings.with_settings(selected, build="")
         if selected.program is not None:
-            return selected if self.command else program_builds.prepare(selected, scratch)
+            if self.command:
+                return selected
+            return program_builds.prepare(selected, scratch)
         prepare = engine_of(selected.check).prepare
         return prepare(selected, scratch) if prepare else selected
 
@@ -209,12 +211,10 @@ def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -
             )
         return plain  # each revision has its own command
     if word := _built_program_in(selected.command, root):
-        raise NotBuildableError(
-            f"{word} has to be built for each revision",
-            "add `build` to its entry in pyproject.toml"
-            if selected.program
-            else "give the command with --build, as in --build 'make'",
-        )
+        advice = "give the command with --build, as in --build 'make'"
+        if selected.program:
+            advice = "add `build` to its entry in pyproject.toml"
+        raise NotBuildableError(f"{word} has to be built for each revision", advice)
     if settings.binary and not settings.build:
         raise NotBuildableError(
             f"{name} has to be built for each revision",
@@ -246,8 +246,13 @@ def _built_program_in(command: Sequence[str], root: pathlib.Path) -> str:
 def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
     """Return the files that define a target: its settings, test, cargo-fuzz folder or Go test."""
     if selected.command:
-        settings = [project[0]] if (project := find_project(pathlib.Path.cwd())) else []
-        return settings + (program_builds.glue_files() if selected.program else [])
+        defining = []
+        if project := find_project(pathlib.Path.cwd()):
+            settings_file, _ = project
+            defining.append(settings_file)
+        if selected.program:
+            defining += program_builds.glue_files()
+        return defining
     if name_of := engine_of(selected.check).inputs.test_name:
         test = name_of(input_sequences.split(crash.data)[-1]) or ""
         return [project_root() / test.partition("::")[0]] if test else []

@@ -27,7 +27,7 @@ def compared(
 ) -> Generator[tuple[Job, Event], None, SortedCrashes]:
     """Yield a new event for each crash whose status changes, and return the sorted crashes."""
     found = findings.found
-    crashes = sorted_crashes(findings.found, options)
+    crashes = sorted_crashes(found, options)
     if options.compare_with_base is None:
         return crashes
     confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))

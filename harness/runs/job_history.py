@@ -1,4 +1,7 @@
-"""Gives a run the history of a job, compares the run with it, and adds the run to it."""
+"""Gives a run the history of a job, compares the run with it, and adds the run to it.
+
+A run that ends in the middle of its corpus reports no loss of branches.
+"""
 
 from __future__ import annotations
 
@@ -99,8 +102,9 @@ class JobHistory:
         """Store the search and the totals of a run, and return the whole history and the trend."""
         earlier = self.earlier
         is_changed = self.change is not ChangeNearness.NONE
-        # The recovery from a collapse is no growth.
-        known = entry.edges if self._is_first_count() else max(earlier.edges, recent_edges(earlier))
+        known = max(earlier.edges, recent_edges(earlier))  # recovering from a collapse is no growth
+        if self._is_first_count():
+            known = entry.edges
         entry = entry._replace(
             new_edges=max(entry.edges - known, 0), counts_once=earlier.counts_once
         )

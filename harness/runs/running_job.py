@@ -172,7 +172,7 @@ class RunningJob:
     def start(self, fork_servers: ForkServers) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job = self.job
-        dictionary = self.job.dictionary
+        dictionary = job.dictionary
         mode = self._options.mode
         tests = self.limit.of_tests
         has_store = mode.grows_corpus
@@ -250,7 +250,10 @@ class RunningJob:
         self.finish()
         self.totals.begin_again()
         self._earlier_executions = self.totals.executions
-        self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
+        self.refused = None
+        self.over = self.rests
+        self.ready = False
+        self.is_suspicious = False
         self._skipped_digests = {}
         self._known_hangs = ()
         self._startup_crashes = 0

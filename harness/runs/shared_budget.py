@@ -142,8 +142,8 @@ class SharedBudget:
         work = self._sharing.work.get(job.name)
         if not work:
             return 1.0
-        checks = [one.job for one in self._jobs if _subject_of(one.job) == _subject_of(job)]
-        mean_weight = statistics.mean(one.selected.check.weight for one in checks)
+        siblings = [other.job for other in self._jobs if _subject_of(other.job) == _subject_of(job)]
+        mean_weight = statistics.mean(sibling.selected.check.weight for sibling in siblings)
         # A power of two stays the same if an environment changes the count a little.
         rounded = 1 << round(math.log2(work))
         return job.selected.check.weight / mean_weight * min(USUAL_WORK / rounded, 1.0)

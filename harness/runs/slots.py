@@ -217,7 +217,9 @@ class Slots:
         stored = [] if grows_corpus else [running.corpus.folder]
         checks_fix = self._options.checks_fix
         examples = () if checks_fix else running.job.examples
-        own = [] if checks_fix else [running.job.seeds, *examples, *running.job.more_seeds]
+        own = []
+        if not checks_fix:  # the search for an incomplete fix starts from the witnesses alone
+            own = [running.job.seeds, *examples, *running.job.more_seeds]
         sources = [*own, *self._options.seeds, *stored]
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(

@@ -51,7 +51,7 @@ def is_traceable(crash: Crash) -> bool:
 def has_lines(job: Job) -> bool:
     """Return whether a job runs Python code of its subject in its own process."""
     engine = job.usual_engine
-    can = job.usual_engine.capabilities
+    can = engine.capabilities
     names_code = bool(job.selected.subject.instrument) or can.tests_project
     return engine.is_python and names_code and not (can.is_finite or can.repeats_trials)
 

@@ -44,7 +44,7 @@ class TimeSharing:
             return
         self._reviewed_s = time.monotonic()
         slots = self._slots
-        alive = set(self._slots.alive())
+        alive = set(slots.alive())
         checks = {name: lanes for name, lanes in slots.lanes().items() if lanes[0] in alive}
         standings = {name: self._standing(slots.jobs[lanes[0]]) for name, lanes in checks.items()}
         factors = priorities.factors([*standings.values()])
@@ -80,7 +80,7 @@ class TimeSharing:
         slots = self._slots
         lanes = [slots.jobs[index] for index in slots.lanes()[name]]
         first = lanes[0]
-        least_s = max(LEAST_LANE_S, START_FACTOR * (lanes[0].start_s or 0.0))
+        least_s = max(LEAST_LANE_S, START_FACTOR * (first.start_s or 0.0))
         if not (self._spare_lanes and first.job.runs_in_parallel and slots.left_s() > least_s):
             return
         if first.totals.has_caught_up and standings[name].state in (Yield.FINDING, Yield.QUIET):

@@ -115,11 +115,12 @@ class Totals:
         if not measured_s:
             return ()
         # A worker that has waited for a CPU has not searched meanwhile.
-        scale = max(active_s - self.starved_working_s, 0.0) / measured_s
+        working_s = max(active_s - self.starved_working_s, 0.0)
+        scale = min(working_s / measured_s, 1.0)
         seconds = self.elsewhere_s | {Activity.START: start_s}
         for report in self._activities:
             for name, spent_s in report.items():
-                seconds[Activity(name)] += min(scale, 1.0) * spent_s
+                seconds[Activity(name)] += scale * spent_s
         return tuple(
             ActivityTime(name=activity.value, spent_s=round(spent_s, 3))
             for activity, spent_s in seconds.items()
@@ -185,7 +186,8 @@ class Totals:
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""
-        self._untested_before, self._rejections_before = self.untested, self.rejections
+        self._untested_before = self.untested
+        self._rejections_before = self.rejections
         self._rules_before = self.rules
         self._strategies.append({})
         self._activities.append({})

@@ -120,7 +120,8 @@ class WidenedCrashes:
         first = replayer.attempt(data)
         if first.failure is None:
             return None
-        for _ in range((SURE_HANG if first.failure.kind == "hang" else REPLAYS) - 1):
+        replays = SURE_HANG if first.failure.kind == "hang" else REPLAYS
+        for _ in range(replays - 1):
             if signals.received() or replayer.attempt(data).fingerprint != first.fingerprint:
                 return None
         return FailedInput(job, data, first.failure)

@@ -300,7 +300,9 @@ class FailureRecorder:
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
         if self._writes:
             path.with_suffix(WRITES).write_bytes(input_sequences.joined([*self._writes]))
-        if fingerprint not in self.established and (values := self.values_of(error, data)):
+        is_established = fingerprint in self.established
+        values = None if is_established else self.values_of(error, data)
+        if values:
             path.with_suffix(VALUES).write_text(json.dumps(dataclasses.asdict(values)), "ascii")
         self._channel.send(FailureSeen(fingerprint, to_record(failure), str(path)))
 

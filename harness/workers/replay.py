@@ -136,7 +136,8 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if error is None:
             _write_caveats(loaded, folder, data, rejected)
     error = None if servers.is_undecided(error) else error
-    if (refusal := _refusal(loaded, error, undecided)) or error is None:
+    refusal = _refusal(loaded, error, undecided)
+    if refusal or error is None:
         channel.send(refusal or Replayed(None, None))
         return
     # Showing the calls needs memory, which may be what has run out.
@@ -228,9 +229,8 @@ def _reports(
     from fuzzfarm.harness.workers.demonstrating import stages  # most targets do without it
 
     for demonstration in stages.of(loaded, spec, failed, explains=explains):
-        yield Replayed(
-            to_record(dataclasses.replace(failure, demonstration=demonstration)), identity
-        )
+        demonstrated = dataclasses.replace(failure, demonstration=demonstration)
+        yield Replayed(to_record(demonstrated), identity)
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:

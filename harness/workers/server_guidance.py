@@ -99,8 +99,12 @@ class Guide:
 def start(spec: Spec, loaded: Loaded) -> Guide | None:
     """Return the guide that follows the user's server or program, if the job starts one."""
     described = loaded.subject.described
-    if described and loaded.subject.of_target and (program := in_record(described.settings)):
-        return None if spec.deterministic else _following(program.subject, spec)
+    if described and loaded.subject.of_target:
+        program = in_record(described.settings)
+        if program and spec.deterministic:
+            return None
+        if program:
+            return _following(program.subject, spec)
     scheme, _, name = spec.subject.partition("://")
     entry = None
     if scheme == "server" and described:

@@ -60,12 +60,15 @@ def contents(inputs: ActionInputs) -> SelectedCode:
             texts = [text for word in words for text in _selections(word, table)]
         else:
             texts = _harnesses(table)
-            texts += [name for name in subjects if any(it.is_code for it in subjects[name])]
+            for target, entries in subjects.items():
+                if any(entry.is_code for entry in entries):
+                    texts.append(target)
             has_other = bool(table.keys() & _PYTHON_TABLES or own_tests(asks_pytest=False))
     except (FarmError, click.ClickException):
         return SelectedCode()
     native = tuple(filter(is_native, texts))
-    programs = [it for text in texts if text not in native for it in _programs(text, subjects)]
+    others = [text for text in texts if text not in native]
+    programs = [program for text in others for program in _programs(text, subjects)]
     has_programs = any(entry.program for entries in subjects.values() for entry in entries)
     has_commands = has_programs or bool(table.keys() & _COMMAND_TABLES)
     has_python = has_other or None in programs or not (native or has_commands)

@@ -116,8 +116,9 @@ def _without_counterexamples(contract: events.ContractChecked) -> events.Contrac
     for result in results:
         if result["verdict"] == Holding.DIFFERS:
             result["detail"] = "a local run shows the counterexample"
-    others = ("a local run shows the call",) if contract.other_results else ()
-    return contract._replace(features=tuple(results), other_results=others)
+    if contract.other_results:
+        contract = contract._replace(other_results=("a local run shows the call",))
+    return contract._replace(features=tuple(results))
 
 
 def _public_part(

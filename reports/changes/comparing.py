@@ -146,16 +146,19 @@ def _add_group(
     is_open = states.get(-1, nothing).is_open
     for index, night in enumerate(changes):
         own = states.get(index, nothing)
-        # The latest night also reports what has happened since.
-        since = states.get(index + 1, nothing) if night is changes[-1] else nothing
-        if after := own.is_open | since.is_open:
+        after = own.is_open
+        if night is changes[-1]:  # the latest night also reports what has happened since
+            after = after | states.get(index + 1, nothing).is_open
+        if after:
             # A fix that was verified by day must not cancel out the bug's return in the night.
             back = {crash: False for crash in own.fixed_by_day & is_open.keys() if after[crash]}
             night.bugs += _group_changes(group, is_open | back, after, accepted)
             was_open = any(map((is_open | own.is_open).get, likely))
             is_open = is_open | after
-            night.fixed_since += was_open and not any(map(is_open.get, likely))
-        night.open_bugs += any(map(is_open.get, likely))
+            if was_open and not any(map(is_open.get, likely)):
+                night.fixed_since += 1
+        if any(map(is_open.get, likely)):
+            night.open_bugs += 1
 
 
 def _group_changes(

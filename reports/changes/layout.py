@@ -69,7 +69,8 @@ def _count_of(changes: NightChanges, kind: ChangeKind, count: int) -> str:
     """Return a number of changes with the noun for what it counts."""
     if kind == ChangeKind.NOT_TESTED and not changes.lacks_only_jobs:
         return f"{counted(count, 'item')} not tested"
-    return f"{count:,} {_NOUNS[kind][count > 1]}"
+    singular, plural = _NOUNS[kind]
+    return f"{count:,} {plural if count > 1 else singular}"
 
 
 def lines(changes: NightChanges, home_option: str = "") -> Iterator[ChangeLine]:

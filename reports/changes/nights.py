@@ -90,8 +90,10 @@ def _inferred(runs: Sequence[LoggedRun]) -> list[Night]:
         is_incomplete = repeated and len(nights) > 1 and current.jobs < nights[-2].jobs
         current.runs.append(run)
         if repeated:
+            start = len(current.runs) - 1
             # A manual run shortly before a night must not take that night's first runs with it.
-            start = _after_longest_pause(current.runs, repeated[-1]) if is_incomplete else -1
+            if is_incomplete:
+                start = _after_longest_pause(current.runs, repeated[-1])
             nights[-1:] = Night(current.runs[:start]), Night(current.runs[start:])
     return nights
 

@@ -111,9 +111,10 @@ class Bug:
     def reproducer(self) -> list[str]:
         """The lines of the reproducer for the table."""
         if self.finding.reproducer.is_session:  # its imports and its set-up would fill the row
-            expected = self.finding.expected and f"expected: {self.finding.expected}"
             lines = layout.reproducer_lines(self.finding, _ROW)[-_LAST_LINES:]
-            return [*lines, *filter(None, [fitting.cut(expected, _ROW.value)])]
+            if self.finding.expected:
+                lines.append(fitting.cut(f"expected: {self.finding.expected}", _ROW.value))
+            return lines
         test = fitting.cut(self.finding.reproducer.test.split("::", 1)[-1], _ROW.value)
         return [*filter(None, [test, *layout.reproducer_lines(self.finding, _ROW)])]
 

@@ -49,7 +49,8 @@ class Series:
         totals = []
         for at, night in enumerate(self.nights):
             # A job that ends as another begins was probably renamed, and must not count twice.
-            oldest = at if night.keys() - known.keys() else at - CARRIED_NIGHTS
+            has_new_job = bool(night.keys() - known.keys())
+            oldest = at if has_new_job else at - CARRIED_NIGHTS
             known = {job: edges for job, edges in known.items() if last_night[job] >= oldest}
             known |= {job: point.edges or 0 for job, point in night.items()}
             totals.append(sum(known.values()) or None)
@@ -69,7 +70,8 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
             if any(lane.executions for lane in lanes) and lanes[0].unit == "execution":
                 trend = trends.of_lanes(lanes)
                 edges = max(lane.edges for lane in lanes)
-                points[run.name][job] = NightPoint(edges, (trend and trend["speed"]) or None)
+                speed = trend["speed"] if trend else None
+                points[run.name][job] = NightPoint(edges, speed or None)
     unlogged: dict[str, LoggedRun] = {}
     for job, history in histories.items():
         corpus_edges = 0
@@ -101,10 +103,8 @@ def overview(nights: Sequence[NightChanges], jobs: Series) -> Iterator[tuple[str
     labels = _labels([changes.night for changes in nights])
     if len(nights) > 1:
         caption = "Open bugs, by night"
-        yield (
-            caption,
-            charts.lines(labels, [[changes.open_in_night for changes in nights]], caption),
-        )
+        open_bugs = [changes.open_in_night for changes in nights]
+        yield caption, charts.lines(labels, [open_bugs], caption)
     yield from _chart("Branches of all jobs together, by night", jobs.labels, [jobs.total_edges()])
     # All branches of a job's first run are new, and would dwarf the later discoveries.
     new = [

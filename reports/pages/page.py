@@ -156,10 +156,10 @@ class Page:
             it for it in crashes if not (wanted.public and sensitive.reason(it, self._registry))
         ]
         self._withheld = len(crashes) - len(shown)
-        known = {(id(it.crash), it.accepted): it for it in self._bugs}
+        known = {(id(bug.crash), bug.accepted): bug for bug in self._bugs}
         reasons = self._reasons(shown)
         each = ((crash, reasons.get(crash.id)) for crash in shown)
-        self._bugs = [known.get((id(it), why)) or self._bug(it, why) for it, why in each]
+        self._bugs = [known.get((id(crash), why)) or self._bug(crash, why) for crash, why in each]
         groups = groups_of(self._facts.home, [bug.crash for bug in self._bugs])
         tonight = Tonight([wanted.run]) if wanted.run else wanted.tonight
         nights = comparing.by_night(
@@ -210,8 +210,8 @@ class Page:
                 others.append((bug, Membership(name, texts, (), seen_s([bug.crash]), kind)))
 
         def urgency(item: tuple[Bug, Membership]) -> tuple[float, ...]:
-            bug = item[0]
-            group = item[1].group
+            bug, membership = item
+            group = membership.group
             state = URGENCY.index(bug.state)
             return bug.rank, *harm[bug.crash.id], -len(group.crashes), state, -bug.crash.first_s
 

@@ -24,8 +24,11 @@ _TOOLCHAINS: Final = (
 
 def steps(programs: Sequence[ProgramSettings], root: pathlib.Path) -> list[Step]:
     """Return the steps that install the packages of Node programs, and then each distinct build."""
-    folders = [_node_package(program, root) for program in programs]
-    found = [Step("npm ci", _relative(it, root)) for it in folders if it and _has_npm_lock(it)]
+    found = []
+    for program in programs:
+        folder = _node_package(program, root)
+        if folder and _has_npm_lock(folder):
+            found.append(Step("npm ci", _relative(folder, root)))
     for program in programs:
         if program.build:
             found.append(Step(program.build, _relative(program.project, root), is_build=True))
@@ -58,8 +61,10 @@ def _node_package(program: ProgramSettings, root: pathlib.Path) -> pathlib.Path 
         for folder in file.parents
         if folder.is_relative_to(root) and (folder / "package.json").is_file()
     ]
+    if not folders:
+        return None
     # The members of a workspace share the lock file of its root.
-    return next(filter(_has_npm_lock, folders), folders[0] if folders else None)
+    return next(filter(_has_npm_lock, folders), folders[0])
 
 
 def _has_npm_lock(folder: pathlib.Path) -> bool:

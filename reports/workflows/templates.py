@@ -37,8 +37,10 @@ def workflow(
     values = {
         "<ACTION>": action,
         "<SETUP>": "".join(f"\n      {line}" for step in setup for line in _lines(step)),
-        "<SELECT>": f", select: {_quoted(shlex.join(selections))}" if selections else "",
+        "<SELECT>": "",
     }
+    if selections:
+        values["<SELECT>"] = f", select: {_quoted(shlex.join(selections))}"
     return re.sub("|".join(values), lambda found: values[found[0]], text)
 
 

@@ -156,7 +156,8 @@ def case_of(
     is_in_process = subject.of_target or not subject.argument
     if found.target.explainer and is_in_process and (has_moved or not _is_explained(crash)):
         crash = _demonstrated_again(crash, registry, home or open_home(default_root()))
-    if (demonstration := crash.example.failure.demonstration) and demonstration.test:
+    demonstration = crash.example.failure.demonstration
+    if demonstration and demonstration.test:
         short = demonstration.test
         return ExportCase(crash, pattern, found, cast("Fuzz", check), subject, short=short)
     if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
@@ -202,12 +203,10 @@ def _demonstrated_again(crash: Crash, registry: Registry, home: Home) -> Crash:
         return crash
     with replay_cases.replaying(home, job) as replayer:
         failure = replayer.run(crash.data).failure
-    if failure is None or (failure.type, failure.about) != (
-        example.failure.type,
-        example.failure.about,
-    ):
+    stored = example.failure
+    if failure is None or failure.type != stored.type or failure.about != stored.about:
         return crash
-    failure = dataclasses.replace(example.failure, demonstration=failure.demonstration)
+    failure = dataclasses.replace(stored, demonstration=failure.demonstration)
     example = dataclasses.replace(example, failure=failure, title=title(failure, example.own))
     return without_secrets(dataclasses.replace(crash, example=example))
 

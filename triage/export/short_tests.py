@@ -24,9 +24,11 @@ _NOT_INSTALLED: Final = "  # the code is not installed, so run pytest in the pro
 def source_of(crash: Crash, test: RegressionTest, subject: Subject, name: str) -> str:
     """Return the test file. `name` is the name of its function."""
     set_up = _set_up(subject)
-    imports = [*test.imports, *(["import sys"] if set_up and "import sys" not in set_up else [])]
+    imports = list(test.imports)
+    if set_up and "import sys" not in set_up:
+        imports.append("import sys")
     standard = sorted({line for line in imports if _is_standard(line)}, key=_import_order)
-    tools = [line for line in imports if line.split()[1].partition(".")[0] in _TOOLS]
+    tools = [line for line in imports if _package_in(line) in _TOOLS]
     others = [line for line in imports if not _is_standard(line) and line not in tools]
     title = in_docstring(textwrap.shorten(crash.title, _WIDTH, placeholder=" …"))
     top = [f'"""{title}"""', "\n".join(standard), "\n".join(tools), set_up, "\n".join(others)]
@@ -54,11 +56,19 @@ def _set_up(subject: Subject) -> str:
 
 def _search_path(folders: Iterable[str]) -> str:
     names = [f'"{portable(pathlib.Path(folder))}"' for folder in folders]
-    return f"sys.path[:0] = [{', '.join(names)}]{_NOT_INSTALLED}" if names else ""
+    if not names:
+        return ""
+    return f"sys.path[:0] = [{', '.join(names)}]{_NOT_INSTALLED}"
+
+
+def _package_in(statement: str) -> str:
+    """Return the top-level package of an import statement."""
+    _keyword, module, *_ = statement.split()
+    return module.partition(".")[0]
 
 
 def _is_standard(statement: str) -> bool:
-    return statement.split()[1].partition(".")[0] in sys.stdlib_module_names
+    return _package_in(statement) in sys.stdlib_module_names
 
 
 def _import_order(statement: str) -> tuple[bool, str]:

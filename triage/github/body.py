@@ -371,7 +371,9 @@ def _stack(crash: Crash) -> str:
 def _test(crash: Crash, extras: TargetContent, *, is_short: bool) -> list[str]:
     if extras.test and len(extras.test) <= MAX_TEST:
         source = fence(extras.test, "python")
-        return [f"### Test\n\n{source}" if is_short else details("stand-alone test", source)]
+        if is_short:
+            return [f"### Test\n\n{source}"]
+        return [details("stand-alone test", source)]
     too_long = f"the test is too long for an issue; run `triage export {crash.id} --format pytest`"
     why = too_long if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]

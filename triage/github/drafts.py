@@ -98,7 +98,8 @@ class Drafter:
     def _relisted(self, action: Relist, thread: Thread) -> IssueDraft:
         change = roster.updated(thread.body, action.listed, self.close_after)
         new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
+        is_announced = new and not action.target.is_locked
         return IssueDraft(
             body="" if change.body == thread.body else change.body,
-            comment=body.joined(new, thread.number) if new and not action.target.is_locked else "",
+            comment=body.joined(new, thread.number) if is_announced else "",
         )

@@ -35,7 +35,7 @@ def respecting_locks(actions: Sequence[Action]) -> Iterator[Action]:
     }
     moved: dict[int, list[Action]] = {number: [] for number in returns}
     for action in actions:
-        thread = None if isinstance(action, Create | Private | Heal) else action.thread
+        thread = _thread_of(action)
         if thread and thread.number in moved:
             moved[thread.number].append(action)
         elif thread and thread.is_locked and _only_comments(action, thread):
@@ -47,6 +47,12 @@ def respecting_locks(actions: Sequence[Action]) -> Iterator[Action]:
         del others[reopen.crash.id]
         steps = tuple(action for action in moved[number] if isinstance(action, Reopen | Relist))
         yield Replace(reopen.crash, reopen.thread, steps, others=tuple(others.values()))
+
+
+def _thread_of(action: Action) -> Thread | None:
+    if isinstance(action, Create | Private | Heal):
+        return None
+    return action.thread
 
 
 def _only_comments(action: Action, thread: Thread) -> bool:

@@ -62,7 +62,9 @@ def replacing(body: str, number: int) -> str:
 def read_replaced(body: str) -> int | None:
     """Return the number of the locked issue that the one with this body replaces, or None."""
     found = _REPLACES.search(body)
-    return int(found[1]) if found and not is_disowned(body) else None
+    if found is None or is_disowned(body):
+        return None
+    return int(found[1])
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -24,7 +24,8 @@ MAX_DUPLICATES = 5
 """The longest chain of duplicates that is followed."""
 
 _SUBJECT = re.compile(
-    r"(?m)^Found by fuzzfarm as `crash-\w+` with `(\w+):[\w-]+@([\w.]{1,200}(?<!\.py):[\w.]{1,200})"
+    r"(?m)^Found by fuzzfarm as `crash-\w+` with "
+    r"`(?P<target>\w+):[\w-]+@(?P<code>[\w.]{1,200}(?<!\.py):[\w.]{1,200})"
 )
 _CLOSING_S = 3600.0
 """The most time between our clock at a closing and GitHub's, which includes retries."""
@@ -225,9 +226,9 @@ def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
 def _ids_in(thread: Thread, crash: Crash) -> frozenset[str]:
     """Return the IDs under which an issue may have a crash, given the subject that it names."""
     found = _SUBJECT.search(thread.body) if crash.example.owner else None
-    if found is None or found[1] != crash.target:
+    if found is None or found["target"] != crash.target:
         return ids(crash)
-    return attribution.ids_on(crash, found[2])
+    return attribution.ids_on(crash, found["code"])
 
 
 def listing(crash: Crash, view: KnownIssues) -> list[Thread]:

@@ -29,7 +29,7 @@ class Clock:
         self.now_s += seconds
 
 
-def patience(clock: Clock, seconds: float = 300.0, seed: int = 1) -> RetryPolicy:
+def retries(clock: Clock, seconds: float = 300.0, seed: int = 1) -> RetryPolicy:
     return RetryPolicy(
         deadline=clock.now_s + seconds,
         repo="octo/hello",
@@ -65,16 +65,16 @@ def test_a_limit_is_waited_for_as_long_as_github_specifies() -> None:
     """
     clock = Clock()
     limited = refusal(429, "slow down", **{"Retry-After": "17"})
-    assert patience(clock).attempt("x", after([limited])) == "done"
+    assert retries(clock).attempt("x", after([limited])) == "done"
     assert 17 <= clock.slept[-1] <= 18
     reset = {
         "X-RateLimit-Remaining": "0",
         "X-RateLimit-Reset": "946684830",
         "Date": "Sat, 01 Jan 2000 00:00:00 GMT",
     }
-    patience(clock).attempt("x", after([refusal(403, "API rate limit exceeded", **reset)]))
+    retries(clock).attempt("x", after([refusal(403, "API rate limit exceeded", **reset)]))
     assert 31 <= clock.slept[-1] <= 32
-    patience(clock).attempt("x", after([refusal(403, SECONDARY), refusal(403, SECONDARY)]))
+    retries(clock).attempt("x", after([refusal(403, SECONDARY), refusal(403, SECONDARY)]))
     assert 60 <= clock.slept[-2] <= 61
     assert 120 <= clock.slept[-1] <= 121
 
@@ -104,7 +104,7 @@ def test_no_sleep_goes_past_the_deadline(
     """The call returns in time, or fails with one line that explains what to wait for."""
     clock = Clock()
     with contextlib.suppress(MissingError):
-        assert patience(clock, seconds, seed).attempt("x", after(errors)) == "done"
+        assert retries(clock, seconds, seed).attempt("x", after(errors)) == "done"
     assert sum(clock.slept) < seconds
     assert all(pause >= 0 for pause in clock.slept)
 
@@ -119,11 +119,11 @@ def test_a_write_that_may_have_succeeded_is_looked_up_before_a_retry() -> None:
             looked.append("looked")
             return "was there"
 
-        assert patience(clock).attempt("x", after([error]), done) == "was there"
+        assert retries(clock).attempt("x", after([error]), done) == "was there"
         assert len(looked) == looks
         assert clock.slept
     limit = refusal(403, "API rate limit", **{"Retry-After": "1"})
-    assert patience(Clock()).attempt("x", after([limit]), lambda: "looked") == "done"
+    assert retries(Clock()).attempt("x", after([limit]), lambda: "looked") == "done"
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_a_rejection_is_one_clear_line_without_the_token(status: int, words: str
     }
     clock = Clock()
     with pytest.raises(RejectedRequest, match=words) as caught:
-        patience(clock).attempt("x", after([github.GithubException(status, data)]))
+        retries(clock).attempt("x", after([github.GithubException(status, data)]))
     assert caught.value.exit_code == FarmError.exit_code == 2
     assert TOKEN not in str(caught.value)
     assert "\n" not in str(caught.value)

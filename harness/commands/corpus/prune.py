@@ -54,11 +54,12 @@ def command(
     store = find_home(home or default_root())
     done: list[Pruned] = []
     for key, jobs in _jobs(store, selections).items():
-        done.append(prune(store, key, jobs, force=force))
-        for loss in done[-1].lost_coverage:
+        pruned = prune(store, key, jobs, force=force)
+        done.append(pruned)
+        for loss in pruned.lost_coverage:
             click.echo(_loss_line(loss), err=True)
-        if not (as_json or done[-1].lost_coverage):
-            click.echo("\n".join(_lines(done[-1], jobs)))
+        if not (as_json or pruned.lost_coverage):
+            click.echo("\n".join(_lines(pruned, jobs)))
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(pruned) for pruned in done], indent=2))
     elif not done:

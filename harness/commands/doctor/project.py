@@ -218,7 +218,8 @@ def _of_package(item: Selected, outcome: _Outcome) -> Iterator[Prerequisite]:
     recording = of_few_tests(recordings.request_of(_job(item)))
     for problem in recording.problems:
         yield Prerequisite(f"tests of {package}", "broken", problem)
-    if (totals := recording.totals) and totals.passed and not recording.problems:
+    totals = recording.totals
+    if totals and totals.passed and not recording.problems:
         detail = f"{totals.passed} of {totals.ran} tried tests pass: {totals.command}"
         yield Prerequisite(f"tests of {package}", "ok", detail, required=True)
 

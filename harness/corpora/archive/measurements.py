@@ -25,7 +25,9 @@ from fuzzfarm.harness.workers.protocol import feature_files
 from fuzzfarm.harness.workers.protocol.feature_files import MOST_BYTES, SUFFIX
 from fuzzfarm.targets.support.secrets.publishing import published
 
-_NAME: Final = re.compile(r"([0-9a-f]{24})-(\d{1,15})-[0-9a-f]{16}" + re.escape(SUFFIX))
+_NAME: Final = re.compile(
+    r"(?P<job>[0-9a-f]{24})-(?P<time_ms>\d{1,15})-[0-9a-f]{16}" + re.escape(SUFFIX)
+)
 
 
 class _Version(NamedTuple):
@@ -39,7 +41,8 @@ class _Version(NamedTuple):
 def pull(home: Home, place: Remote, objects: Mapping[str, int]) -> None:
     """Take those of a remote's files that are newer than the local ones."""
     own = {version.job: version for version, _ in _local(home)}
-    for version in {version.job: version for version in _versions(objects)}.values():
+    latest = {version.job: version for version in _versions(objects)}
+    for version in latest.values():
         if version.job not in own or own[version.job] < version:
             with contextlib.suppress(GoneError):
                 _store(home, place.read(version.name))
@@ -69,8 +72,11 @@ def merge(home: Home, other: Home) -> None:
 
 
 def _versions(objects: Mapping[str, int]) -> list[_Version]:
+    """Return the feature files among a remote's objects, with the latest of each job last."""
     matches = (_NAME.fullmatch(name) for name, size in objects.items() if size <= MOST_BYTES)
-    return sorted(_Version(match[1], int(match[2]), match[0]) for match in matches if match)
+    return sorted(
+        _Version(match["job"], int(match["time_ms"]), match.group()) for match in matches if match
+    )
 
 
 def _local(home: Home) -> Iterator[tuple[_Version, bytes]]:

@@ -9,7 +9,7 @@ import json
 import pathlib
 import select
 from collections.abc import Collection, Iterable
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.corpora.seeds import stage_seeds
 from fuzzfarm.harness.jobs.plan import Job
@@ -113,8 +113,15 @@ def _spec(
     )
 
 
-def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, int, bytes | None]:
-    """Run a worker, and return its verdicts by input, branches, exit code and last input."""
+class _WorkerResult(NamedTuple):
+    verdicts: dict[str, str]
+    edges: int
+    exit_code: int
+    last_input: bytes | None
+
+
+def _run_worker(job: Job, spec: Spec) -> _WorkerResult:
+    """Run a worker until it exits, and return what it has measured."""
     verdicts: dict[str, str] = {}
     limit_s = START_LIMIT_S
     ended = None
@@ -141,4 +148,4 @@ def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, int, bytes |
             worker.nudge_if_silent(limit_s)
     finally:
         worker.close()
-    return verdicts, edges, ended, worker.last_input()
+    return _WorkerResult(verdicts, edges, ended, worker.last_input())

@@ -27,19 +27,20 @@ def has_fields(crash: Crash) -> bool:
 def demonstrated_traits(crash: Crash) -> Iterator[Trait]:
     """Yield the fact that a crash's demonstration gives, if there is one."""
     failure = crash.example.failure
-    demonstration = crash.example.failure.demonstration
+    demonstration = failure.demonstration
     if demonstration is None:
         return
     needs = " and ".join(demonstration.needs)
+    is_costly = crash.kind in ("hang", "memory") or demonstration.severity is Severity.RESOURCES
     if demonstration.severity is Severity.LENIENCY:
         yield Trait(Basis.LENIENCY, (), "only show that malformed input is tolerated")
-    elif needs and (
-        crash.kind in ("hang", "memory") or demonstration.severity is Severity.RESOURCES
-    ):
+    elif needs and is_costly:
         # A loop without an end is a hang for one check, and a high cost for another.
         yield Trait(Basis.NEEDS, ("cost", needs), f"use too much time or memory, and need {needs}")
     elif has_fields(crash):
-        fact = f"break the rule `{demonstration.rule}`" + (f", and need {needs}" if needs else "")
+        fact = f"break the rule `{demonstration.rule}`"
+        if needs:
+            fact += f", and need {needs}"
         yield Trait(Basis.BROKEN_RULE, (demonstration.rule, needs), fact)
     elif failure.type in _CONVERSIONS and demonstration.input_class is InputClass.MALFORMED:
         yield Trait(Basis.CONVERSION, (), "convert malformed input without a guard")
@@ -65,9 +66,9 @@ def _same_suspect(crashes: Sequence[Crash]) -> Iterator[Clue]:
     at_line: dict[tuple[object, ...], list[list[Crash]]] = collections.defaultdict(list)
     for members in alike.values():
         found = (crash.example.failure.demonstration for crash in members)
-        lines = {_suspect(demonstration) for demonstration in found if demonstration} - {None}
+        lines = set(filter(None, map(_suspect, filter(None, found))))
         if len(lines) == 1:
-            at_line[lines.pop() or ()].append(members)
+            at_line[lines.pop()].append(members)
     for (_, function, code), groups in at_line.items():
         if len(groups) > 1:
             names = ids(crash for members in groups for crash in members)

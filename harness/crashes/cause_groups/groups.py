@@ -137,12 +137,14 @@ def _decisions(crashes: Sequence[Crash]) -> dict[str, Rulings]:
 def _simplicity(crash: Crash) -> tuple[object, ...]:
     """Return a sort key that puts reliable inputs first, then ordinary and then short ones."""
     example = crash.example
+    # Only built-in targets know which member shows the harm best.
+    harm = rank_of(crash) if example.failure.demonstration else ()
     return (
         not example.failed,
         example.failed < example.tries,
         crash.grounds.weakness,
-        # Only built-in targets know which member shows the harm best.
-        (0, *rank_of(crash)) if example.failure.demonstration else (1,),
+        example.failure.demonstration is None,
+        harm,
         len(crash.data),
         crash.id,
     )

@@ -78,7 +78,8 @@ def harm_of(crash: Crash) -> Harm:
     if demonstration.severity is Severity.LENIENCY:
         return Harm.LENIENCY
     if demonstration.input_class is InputClass.VALID:
-        return Harm.EXTREME if demonstration.severity is Severity.RESOURCES else Harm.VALID
+        is_costly = demonstration.severity is Severity.RESOURCES
+        return Harm.EXTREME if is_costly else Harm.VALID
     # A peer can stop a server with such a bug, whether or not its input is valid.
     exhausts = demonstration.severity is Severity.RESOURCES or crash.kind in ("hang", "memory")
     if demonstration.input_class is InputClass.EXTREME or exhausts:

@@ -286,7 +286,7 @@ class Coordinator:
 
     def _take_survey(self, news: Surveyed) -> Iterator[Envelope]:
         stay = news.stay
-        cores = self._cores(news.stay.member.cores)
+        cores = self._cores(stay.member.cores)
         if stay.is_retry:
             self._board.add(stay.key, stay.host, cores)
         for job in self._board.runnable(stay.key) & news.missing.keys():
@@ -312,7 +312,7 @@ class Coordinator:
         report = decode_report(reply)
         if report.number != stay.number:
             raise NodeError(f"it answered order {stay.number} with report {report.number}")
-        stay.number = stay.number + 1
+        stay.number += 1
         stay.is_busy = False
         problems = self._hub.take(stay.key, report.findings)
         events = self._merger.take(stay.key, report.events)

@@ -268,8 +268,8 @@ class Crashes:
                 return
             entry.holders.add(node)
             entry.files = entry.files or parcel.files_of(_for_nodes(crash))
-            number = number + 1
-            size_bytes = size_bytes + sum(map(len, entry.files.values()))
+            number += 1
+            size_bytes += sum(map(len, entry.files.values()))
             yield CrashNews(crash.id, files=entry.files)
 
     def current(self, entry: SharedCrash) -> Crash:

@@ -66,10 +66,13 @@ class CorpusIntake:
             self.reached_failing |= features
         else:
             self.reached |= features
-        if (stored := self._search.stored) is not None and outcome is None:
+        stored = self._search.stored
+        if stored is not None and outcome is None:
             self.backlog.judge_by_features(item, len(item.data), stored.keyed(features))
+        elif fails and verdict == NEEDED:
+            self.backlog.judge(item, SPENT)
         else:
-            self.backlog.judge(item, SPENT if fails and verdict == NEEDED else verdict)
+            self.backlog.judge(item, verdict)
 
 
 def files_in(folders: Iterable[str]) -> list[bytes]:

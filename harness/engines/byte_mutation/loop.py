@@ -316,7 +316,8 @@ class Search:
         """Execute a seed or a stored input, keep it if it is new, and return as `measure` does."""
         began_s = clock.searching_s()
         outcome, counters = self.measure(data)
-        if (entry := self._inherited.get(data)) is not None and outcome is None:
+        entry = self._inherited.get(data)
+        if entry is not None and outcome is None:
             entry.first = branches_of(counters) & ~self.branches
             self._absorb(entry, counters, clock.searching_s() - began_s)
         elif outcome is not ExecutionOutcome.IGNORED:
@@ -355,7 +356,8 @@ class Search:
             branches |= taken
         is_stored = False
         if self.stored is not None and outcome is None:
-            unseen = features & ~self.features if counters else branches & ~self.branches
+            # A screened execution has no hit counts, so only its branches can be compared.
+            unseen = (features & ~self.features) if counters else (branches & ~self.branches)
             is_stored = self.stored.see(unseen, has_counts=bool(counters))
         if is_stored and self._inherited:  # a parent has these features already
             self._cover(features if counters else 0, branches)
@@ -441,7 +443,8 @@ class Search:
         """Find the branches and the fields of an entry, which may take an execution."""
         if entry.is_described:
             return
-        entry.is_described, is_new = True, not entry.children
+        entry.is_described = True
+        is_new = not entry.children
         if entry.passes and not entry.branches and entry.data not in self._inherited:
             entry.fields = self.subject.split(entry.data, lambda _: self._measure_entry(entry))
             if not entry.branches:  # the fields are known without an execution

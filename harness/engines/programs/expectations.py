@@ -51,9 +51,11 @@ class Question(NamedTuple):
     def task_for(self, subject: Subject, version: str | None) -> dict[str, Any] | None:
         """Return the recorder's task for the tests that name the callable, or None if none does."""
         found = sources.of(subject, version)
-        if found is None or not found[1]["root"]:
+        if found is None:
             return None
         _, task = found
+        if not task["root"]:
+            return None
         tests = naming_tests.tests_in(task["tests"], self.word)
         if not tests:
             return None
@@ -75,7 +77,7 @@ def question_about(data: bytes, failure: Failure, *, is_of_package: bool) -> Que
         return None
     if is_of_package and doubts.of(data):  # it fails no run
         return None
-    name = failure.type.rpartition(".")[2]
+    _, _, name = failure.type.rpartition(".")
     bases = getattr(getattr(builtins, name, None), "__mro__", ())
     errors = {name, *(base.__name__ for base in bases)} - _ANY_ERROR
     return Question(program.steps[-1], frozenset(errors))

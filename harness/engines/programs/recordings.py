@@ -57,9 +57,11 @@ def of_ordinary_tests(request: RecordingRequest, log: pathlib.Path) -> stored.Re
 def of_few_tests(request: RecordingRequest) -> stored.Recording:
     """Return a new recording of a few tests from all over the suite, which shows if they work."""
     found = sources.of(request.subject, request.version)
-    if found is None or not found[1]["root"]:
+    if found is None:
         return stored.Recording()
     _, task = found
+    if not task["root"]:
+        return stored.Recording()
     task |= {"wishes": {"most_tests": FEW_TESTS}, "omits_examples": True}
     return stored.parse(_new_lines(request, task))
 

@@ -104,9 +104,11 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     return lines
 
 
-def _expectation(finding: Finding) -> list[str]:
-    lines = [f"expected: {finding.expected}"] if finding.expected else []
-    return [*lines, f"because: {finding.reason}"] if finding.reason else lines
+def _expectation(finding: Finding) -> Iterator[str]:
+    if finding.expected:
+        yield f"expected: {finding.expected}"
+    if finding.reason:
+        yield f"because: {finding.reason}"
 
 
 def _source_lines(finding: Finding) -> Iterator[str]:
@@ -116,13 +118,17 @@ def _source_lines(finding: Finding) -> Iterator[str]:
     if usual is None or usual.is_check:
         locations = [changed]
     elif usual.part in ("", Part.RAISED):
-        locations = [usual, changed if str(changed) != str(usual) else None]
+        locations = [usual]
+        if str(changed) != str(usual):
+            locations.append(changed)
     else:  # a change is better evidence than a guess
         locations = [changed or usual]
+    verb = "stuck" if finding.kind == "hang" else "raised"
     for location in filter(None, locations):
-        code = f": {fitting.cut(location.code, BRIEF.value)}" if location.code else ""
-        verb = "stuck" if finding.kind == "hang" else "raised"
-        yield f"{location.part or verb} at {location}{code}"
+        line = f"{location.part or verb} at {location}"
+        if location.code:
+            line += f": {fitting.cut(location.code, BRIEF.value)}"
+        yield line
 
 
 def where(finding: Finding, most_code: int = FULL.value) -> str:

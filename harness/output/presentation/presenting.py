@@ -83,7 +83,7 @@ def failing_of(crash: Crash) -> Failing:
 def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
     failure = failing.failure
-    demonstration = failing.failure.demonstration
+    demonstration = failure.demonstration
     if demonstration and demonstration.session and demonstration.language:
         reproducer = _masked(sessions.of_program(demonstration.session))
     elif demonstration and demonstration.session:
@@ -151,10 +151,11 @@ def _headline(failure: Failure) -> str:
     demonstration = failure.demonstration
     if demonstration is None or not demonstration.function:
         return ""
+    if not (demonstration.needs or demonstration.summary):
+        return ""
     name = ".".join(demonstration.function.split(".")[-2:])
-    symptom = demonstration.summary or failure.type.rpartition(".")[2]
-    is_telling = demonstration.needs or demonstration.summary
-    return f"{name}{demonstration.given}: {symptom}" if is_telling else ""
+    _, _, error_class = failure.type.rpartition(".")
+    return f"{name}{demonstration.given}: {demonstration.summary or error_class}"
 
 
 def _observed(failure: Failure) -> list[str]:
@@ -187,15 +188,19 @@ def located(
     demonstration = failure.demonstration
     if demonstration is None:
         return dataclasses.replace(finding, location=location)
-    found = (demonstration.line, demonstration.suspect, demonstration.changed)
-    line, suspect, changed = (one and _of_line(one, root) for one in found)
+    line = _of_line(demonstration.line, root)
+    suspect = _of_line(demonstration.suspect, root)
+    changed = _of_line(demonstration.changed, root)
     if location is None or location.is_check or failure.kind == "oracle":
         is_raised = line is not None and line.part == Part.RAISED
-        location = (line if is_raised else suspect or line) or location
+        best = line if is_raised else suspect
+        location = best or line or location
     return dataclasses.replace(finding, location=location, changed=changed)
 
 
-def _of_line(line: SourceLine, root: pathlib.Path) -> Location:
+def _of_line(line: SourceLine | None, root: pathlib.Path) -> Location | None:
+    if line is None:
+        return None
     frame = Frame(line.module, line.function, line.line, line.file, source=line.code)
     return dataclasses.replace(_of_frame(frame, root), part=line.part)
 

@@ -51,8 +51,9 @@ def heading(crash: Crash) -> str:
     """Return the name of the text that `of_crash` gives. A wrong answer has no stack to show."""
     failure = crash.example.failure
     has_session = failure.demonstration is not None and bool(failure.demonstration.session)
-    is_message = has_session and failure.kind == "oracle" and not failure.chain
-    return "message of the check, for the stored input" if is_message else "stack"
+    if has_session and failure.kind == "oracle" and not failure.chain:
+        return "message of the check, for the stored input"
+    return "stack"
 
 
 def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> str:

@@ -197,7 +197,7 @@ class Diff:
 
     def _selections(self, given: Sequence[str]) -> list[str]:
         found = []
-        for text in (alike for one in given for alike in self.base.like(one)):
+        for text in (alike for name in given for alike in self.base.like(name)):
             texts = package_names.recognize(text, {}) or selected((text,), ())
             if not all(front_ends.of(selection).generates_calls for selection in texts):
                 raise FarmError(

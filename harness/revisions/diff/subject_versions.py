@@ -83,7 +83,7 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
 def from_folders(job: Job, name: str, folders: Sequence[str]) -> Job:
     """Return the job for other code, as on first contact. It gets today's features and limits."""
     selected = job.selected
-    described = job.selected.subject.described
+    described = selected.subject.described
     assert described is not None, "the user's code is always described"
     module, _, qualname = name.partition(":")
     declared = Contract(lacks=job.contract.lacks, features=job.contract.features)
@@ -104,7 +104,8 @@ def changed_calls(
     jobs: tuple[Job, Job], results: tuple[Results, Results], request: SurveyRequest
 ) -> list[ChangedCall]:
     """Return the differences that new processes repeat. Each pair has the base first."""
-    keys = _differing(*results)
+    first_base, first_now = results
+    keys = _differing(first_base, first_now)
     if not keys:
         return []
     request = request._replace(cases=0, pool=(), inputs=keys, counts_work=False)
@@ -113,8 +114,8 @@ def changed_calls(
         return []
     found = []
     for key in (key for key in now.results if key in base.results):
-        before = _stable(results[0][key], base.results[key])
-        after = _stable(results[1][key], now.results[key])
+        before = _stable(first_base[key], base.results[key])
+        after = _stable(first_now[key], now.results[key])
         if first := _first_difference(before, after):
             found.append(ChangedCall(*first, _is_valid(key), now.results[key]["points"]))
     return found
@@ -137,7 +138,8 @@ def _differing(before: Results, after: Results) -> list[str]:
         if old["calls"] == new["calls"] and not new["hangs"]:
             continue
         if first := _first_difference(_calls_of(old), _calls_of(new)):
-            difference = first[1].difference
+            _, confirmed = first
+            difference = confirmed.difference
             kind = difference.direction, difference.message, _is_valid(key)
             kinds.setdefault(kind, []).append(key)
     return [key for keys in kinds.values() for key in keys[:MOST_REPEATED]]

@@ -87,7 +87,8 @@ class ComparedSubjects:
         request = request._replace(focus=str(focus))
         after = surveys.ask(job, request)
         if not (before and before.results and after and after.results):
-            version = "today's code" if before and before.results else "the base"
+            base_has_answered = before and before.results
+            version = "today's code" if base_has_answered else "the base"
             reason = f"{version} lacks it, ends its process or fails on its sample; see `fuzz gate`"
             self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
             return
@@ -128,6 +129,7 @@ def differences(
         difference = call.found.difference
         groups.setdefault((difference.direction, difference.message), []).append(call)
     name = _name_of(jobs[0])
+    _, _, qualname = name.partition(":")
     for (direction, message), all_calls in groups.items():
         is_valid = all_calls[0].is_valid
         calls = [call for call in all_calls if call.is_valid == is_valid]
@@ -138,14 +140,15 @@ def differences(
             intentions.is_accepted(accepted, (direction, message), digest) for digest in digests
         )
         distinct = {tuple(call.code): call.found for call in calls}
-        shown = [examples.of_code(*each) for each in [*distinct.items()][: examples.SHOWN]]
+        first = list(distinct.items())[: examples.SHOWN]
+        shown = [examples.of_code(code, found) for code, found in first]
         if jobs[0].selected.program is not None:
             shown = [*map(examples.without_tests, shown)]
         yield DifferenceFound(
             difference=intentions.id_of((direction, message), digests[0]),
             direction=direction,
             message=message,
-            title=examples.TITLES[direction].format(name.partition(":")[2]),
+            title=examples.TITLES[direction].format(qualname),
             status="accepted" if is_accepted else "new",
             location=location_of(hunks[0]) if hunks else "",
             hunks=digests,

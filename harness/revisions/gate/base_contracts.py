@@ -10,7 +10,7 @@ import dataclasses
 import functools
 import sys
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.events.events import Event
@@ -50,7 +50,8 @@ def applied(plan: Plan, code: ChangedCode) -> Plan:
         for job in of_subject:
             jobs[job.name] = compared.applied(job)
             work[job.name] = compared.work_of(job)
-        gaps += compared.gaps() if code.changes.commit else ()
+        if code.changes.commit:
+            gaps += compared.gaps()
     options = plan.options
     if options.sharing is not None:
         options = dataclasses.replace(
@@ -62,6 +63,17 @@ def applied(plan: Plan, code: ChangedCode) -> Plan:
         notes=(*plan.notes, *notes),
         omitted=(*plan.omitted, *gaps),
     )
+
+
+class _Regression(NamedTuple):
+    """A valid input that only the base accepts.
+
+    `digest` and `cause` describe its rejection, and are empty if the code now crashes or hangs.
+    """
+
+    data: bytes
+    digest: str
+    cause: str
 
 
 class _Comparison:
@@ -103,11 +115,7 @@ class _Comparison:
         return self._now.work.get(job.selected.check_name, 0)
 
     @functools.cached_property
-    def _regressions(self) -> list[tuple[bytes, str, str]]:
-        """Each valid input that only the base accepts, with its digest and its rejection.
-
-        The last two are empty for an input on which the code now crashes or hangs.
-        """
+    def _regressions(self) -> list[_Regression]:
         if not (self._base and self._base.results and self._now and self._now.results):
             return []
         found = []
@@ -115,8 +123,9 @@ class _Comparison:
             before = self._base.results.get(key)
             if before is not None and not (before["rejections"] or before["has_failed"]):
                 causes = {"": ""} if now["has_failed"] else now["rejections"]
-                data = bytes.fromhex(key.partition(":")[2])
-                found += [(data, digest, cause) for digest, cause in causes.items()]
+                _, _, hexadecimal = key.partition(":")
+                data = bytes.fromhex(hexadecimal)
+                found += [_Regression(data, digest, cause) for digest, cause in causes.items()]
         return found
 
     def applied(self, job: Job) -> Job:
@@ -128,7 +137,7 @@ class _Comparison:
             digests = frozenset(digest for _, digest, _ in self._regressions if digest)
             return dataclasses.replace(job, learned=learned.before(Contract(accepted=digests)))
         smallest: dict[str, tuple[str, bytes]] = {}
-        for data, digest, cause in sorted(self._regressions, key=lambda each: len(each[0])):
+        for data, digest, cause in sorted(self._regressions, key=lambda each: len(each.data)):
             smallest.setdefault(cause, (digest, data))
         seeds = dict(smallest.values())
         folder = own_folder("fuzzfarm-valid-")
@@ -144,7 +153,9 @@ class _Comparison:
         event = surveys.event_for(self._job, self._now, self._base.features)
         # With so few cases, chance decides between the other two verdicts.
         results = (*self._base.features, *event.features)
-        refuted = {one["declaration"] for one in results if one["verdict"] == Holding.DIFFERS}
+        refuted = {
+            result["declaration"] for result in results if result["verdict"] == Holding.DIFFERS
+        }
         changed = tuple(line for line in event.changed if line in refuted)
         return [event._replace(changed=changed, other_results=tuple(self._other_results()))]
 

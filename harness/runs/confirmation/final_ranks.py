@@ -64,9 +64,8 @@ class FinalRanks:
         return passed + [_ranked(verdict, keeps_rank=False) for verdict in held]
 
     def _is_ranked_here(self, suspect: Suspect) -> bool:
-        return suspect.job.engine.rank is not None and not (
-            self._has_base or suspect.job.comparison
-        )
+        is_compared = self._has_base or suspect.job.comparison
+        return suspect.job.engine.rank is not None and not is_compared
 
     def _with_rank(self, verdict: Verdict) -> Verdict:
         suspect = verdict.suspect
@@ -94,7 +93,7 @@ def _is_new(suspect: Suspect) -> bool:
 def _ranked(verdict: Verdict, *, keeps_rank: bool) -> Verdict:
     """Return a verdict whose input has a rank. Only a package's run discards an earlier one."""
     suspect = verdict.suspect
-    job = verdict.suspect.job
+    job = suspect.job
     data = suspect.data
     if not keeps_rank and front_ends.is_of_package(job.selected.name):
         data = doubts.without_rank(data)

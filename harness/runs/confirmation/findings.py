@@ -131,9 +131,7 @@ class Findings:
         first = Known(size, failure.weakness)
         is_example = self._known.setdefault(key, first).admits_example(job, failure, data)
         is_wanted = is_sample or is_example
-        if known is not None and not known.admits_input(
-            size, failure.weakness, is_sample=is_wanted
-        ):
+        if known and not known.admits_input(size, failure.weakness, is_sample=is_wanted):
             return
         corpus = self.home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(

@@ -93,10 +93,14 @@ def adds_to(crash: Crash, job: Job, failure: Failure, data: bytes) -> bool:
     """Return whether an occurrence is more convincing than a stored crash, or has another test."""
     if failure.weakness < crash.example.failure.weakness:
         return True
-    if crash.doubt and doubts.size(data) - len(data) < doubts.size(crash.data) - len(crash.data):
+    if crash.doubt and _penalty_for_doubts(data) < _penalty_for_doubts(crash.data):
         return True
     test_of = job.usual_engine.inputs.test_name
     return test_of is not None and test_of(data) not in {case.test for case in _cases(crash)}
+
+
+def _penalty_for_doubts(data: bytes) -> int:
+    return doubts.size(data) - len(data)
 
 
 def briefing_for(home: Home, job: Job, options: Options) -> Briefing:
@@ -127,7 +131,9 @@ def _is_reliable(crash: Crash) -> bool:
 
 
 def _position(frame: Frame | None) -> tuple[str, int, str] | None:
-    return None if frame is None else (frame.module, frame.line, frame.source)
+    if frame is None:
+        return None
+    return frame.module, frame.line, frame.source
 
 
 def _cases(crash: Crash) -> Iterator[CaseReport]:

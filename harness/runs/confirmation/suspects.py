@@ -63,7 +63,9 @@ class Suspect:
         """The number of passing attempts after which the crash is flaky; 0 skips reproduction."""
         if self.regression:
             is_random = self.job.usual_engine.capabilities.repeats_trials
-            return PASSES_FOR_A_FIX if is_random and self.stored else 1
+            if is_random and self.stored:
+                return PASSES_FOR_A_FIX
+            return 1
         return self.job.selected.check.reproduction_attempts(TRIES)
 
     @property

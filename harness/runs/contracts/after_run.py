@@ -202,6 +202,6 @@ def _learned(answer: SurveyAnswer, earlier: Learned, code: str) -> Learned:
             code = earlier.code  # so that a longer run can still see that it was fixed
     now = Contract.from_record(answer.contract)
     record = Contract(now.shape, now.provides).to_record()
-    return Learned(
-        time.time(), code if answer.features else earlier.code, record, [*results.values()]
-    )
+    if not answer.features:
+        code = earlier.code
+    return Learned(time.time(), code, record, [*results.values()])

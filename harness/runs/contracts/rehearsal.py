@@ -74,6 +74,9 @@ def _failures(request: RunRequest) -> list[Failure]:
 
 
 def _counterexample(failure: Failure) -> str:
-    parts = [" ".join(failure.message.split())] if failure.kind == "oracle" else []
-    parts += failure.judgement.calls[-1:] if failure.judgement else ()
+    parts = []
+    if failure.kind == "oracle":
+        parts.append(" ".join(failure.message.split()))
+    if failure.judgement:
+        parts += failure.judgement.calls[-1:]
     return "; ".join(parts)

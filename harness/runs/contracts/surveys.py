@@ -48,7 +48,8 @@ def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> Survey
             for item in map(input_files.read, files[:MOST_INPUTS]):
                 if len(item.data) <= first.selected.check.max_size_bytes:
                     pool[item.data.hex()] = None
-    failures = (one.example.failure for one in stored_contracts.open_crashes(first.selected, home))
+    crashes = stored_contracts.open_crashes(first.selected, home)
+    failures = (crash.example.failure for crash in crashes)
     checks = [job.selected.check_name for job in jobs if not job.usual_engine.inputs.is_choices]
     return request._replace(checks=checks, pool=[*pool], open_crashes=[*map(key_of, failures)])
 
@@ -57,7 +58,8 @@ def key_of(failure: Failure) -> str:
     """Return the key of a violation, or the name of an exception's class."""
     if failure.server:  # a trial sees only the class of a program's crash
         return ProgramCrash.__name__
-    return failure.about or failure.type.rpartition(".")[2]
+    _, _, error_class = failure.type.rpartition(".")
+    return failure.about or error_class
 
 
 def ask(job: Job, request: SurveyRequest) -> SurveyAnswer | None:

@@ -111,7 +111,8 @@ def _answer(spec: Spec, options: ExportRunOptions, file: str, folder: pathlib.Pa
     descriptors.discard(sys.stderr.fileno())
     confinement.begin_executing(spec, folder)
     limits.limit_unwatched_memory(options.memory_mib)
-    run = _run_pytest if options.style in (RunStyle.SUITE, RunStyle.PYTEST) else _run_file
+    needs_pytest = options.style in (RunStyle.SUITE, RunStyle.PYTEST)
+    run = _run_pytest if needs_pytest else _run_file
     try:
         result = run(file, options)
     except BaseException as error:  # importing the code under test may raise anything

@@ -31,9 +31,11 @@ class CheckDigests:
         """Return the digest of the code that judges an input."""
         code = self._shared
         suite = self._loaded.suite
-        if suite is not None and (test := test_of(data) or "") in suite.tests:
-            item = suite.item(test)
-            code += _code_in(str(item.path), item.name.partition("[")[0])
+        if suite is not None:
+            test = test_of(data) or ""
+            if test in suite.tests:
+                item = suite.item(test)
+                code += _code_in(str(item.path), item.name.partition("[")[0])
         return digest(code)[:PART_DIGITS]
 
 

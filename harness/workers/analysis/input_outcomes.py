@@ -49,7 +49,10 @@ def results_in(folder: pathlib.Path) -> list[InputOutcome]:
     if not (folder / _RESULTS).exists():
         return []
     *lines, unfinished = (folder / _RESULTS).read_text("ascii").split("\n")
-    results = [InputOutcome(*json.loads(line.partition(" ")[2])) for line in lines]
+    results = []
+    for line in lines:
+        _test, _, outcome = line.partition(" ")
+        results.append(InputOutcome(*json.loads(outcome)))
     if unfinished:
         test = unfinished.partition(" ")[0]
         results.append(InputOutcome(_meaning_in(folder / _MEANINGS, test), FATAL))
@@ -69,12 +72,13 @@ def main(arguments: list[str]) -> int:
     """Run the inputs of the job, and write an empty answer at the end."""
     limits.die_with_parent()
     limits.no_core_file()
-    spec = read(pathlib.Path(arguments[0]))
+    spec_file, required, limit_s = arguments
+    spec = read(pathlib.Path(spec_file))
     lines = pathlib.Path(spec.inputs[0]).read_text("ascii").split("\n")
     resource.every = resource.NEVER  # measurements are slow, and depend on the machine
     confinement.begin_loading(spec)
     with contextlib.suppress(FarmError):  # the run itself reports a job that cannot be loaded
-        _run_all(spec, [*map(bytes.fromhex, lines)], int(arguments[1]), float(arguments[2]))
+        _run_all(spec, [*map(bytes.fromhex, lines)], int(required), float(limit_s))
     answers.write(pathlib.Path(spec.folder), {})
     os.killpg(os.getpid(), signal.SIGKILL)  # the subject's threads and processes must end too
     return 0
@@ -122,7 +126,8 @@ class _InputRunner:
         has_run = all(caveat.kind is not caveats.Kind.NOT_RUN for caveat in caveats.observed)
         if not has_run or remarks.untested_counts() != undecided:
             return InputOutcome()
-        for _ in range(FURTHER_PASSES if is_new else 0):
+        repeats = FURTHER_PASSES if is_new else 0
+        for _ in range(repeats):
             if self._fingerprint_of(lambda: self._loaded.run(data, self._loaded.adapter)):
                 return InputOutcome()
         return InputOutcome(meaning)

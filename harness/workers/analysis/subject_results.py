@@ -41,7 +41,9 @@ class SubjectResults:
         self._checks = {name: checks[name] for name in request.checks}
         assert loaded.subject.described is not None, "the user's code is always described"
         self._code = code_of(loaded.subject.described.settings)
-        self._tracer = focus.Tracer(focus.read(request.focus)) if request.focus else None
+        self._tracer: focus.Tracer | None = None
+        if request.focus:
+            self._tracer = focus.Tracer(focus.read(request.focus))
 
     def work(self) -> dict[str, int]:
         """Return the counted work of a usual execution, for each check of bytes."""
@@ -67,8 +69,12 @@ class SubjectResults:
         for data in self._trials.valid_inputs(loaded.adapter, inputs):
             if len(data) <= loaded.check.max_size_bytes:
                 yield f"{VALID}:{data.hex()}"
-        for name in self._checks if self._request.further else ():
-            examples = load(loaded.subject.examples)(name) if loaded.subject.examples else ()
+        if not self._request.further:
+            return
+        for name in self._checks:
+            examples = ()
+            if loaded.subject.examples:
+                examples = load(loaded.subject.examples)(name)
             mutations = itertools.islice(self._mutations(name), self._request.further)
             yield from (f"{name}:{data.hex()}" for data in (*examples, *mutations))
 

@@ -194,7 +194,8 @@ class Backlog:
 
         Those that were measured on the present code then no longer wait, except for a few.
         """
-        if (features := self.features) is None:
+        features = self.features
+        if features is None:
             return []
         self._replay_factor = 1
         found = []
@@ -318,7 +319,8 @@ class Backlog:
         assert self.features is not None, "only a worker with the file makes keys"
         if item.name and not item.is_seed:
             self.features.check(item.name, keys)
-            self._note(item, NEEDED if self.features.record(item.name, size, keys, test) else IDLE)
+            is_needed = self.features.record(item.name, size, keys, test)
+            self._note(item, NEEDED if is_needed else IDLE)
 
     def _note(self, item: SharedInput, verdict: str) -> None:
         if verdict != SPENT:
@@ -342,13 +344,18 @@ class Backlog:
         if features is not None and self.measures:
             with stopwatch.doing(Activity.CORPUS):
                 features.save()
-            for name in features.inputs.keys() - self._dropped if not self._are_few else ():
-                # The supervisor marks a find as needed when it moves it to the folder.
-                if features.is_redundant(name) and pathlib.Path(self._folder, name).exists():
-                    self._dropped.add(name)
-                    self._note(SharedInput(name, b"", needed=True), IDLE)
+            if not self._are_few:
+                self._drop_redundant(features)
         self.send()
-        self._save_at_s = began_s + max(SAVE_S, (stopwatch.elapsed_s() - began_s) / SAVE_SHARE)
+        took_s = stopwatch.elapsed_s() - began_s
+        self._save_at_s = began_s + max(SAVE_S, took_s / SAVE_SHARE)
+
+    def _drop_redundant(self, features: CorpusFeatures) -> None:
+        for name in features.inputs.keys() - self._dropped:
+            # The supervisor marks a find as needed when it moves it to the folder.
+            if features.is_redundant(name) and pathlib.Path(self._folder, name).exists():
+                self._dropped.add(name)
+                self._note(SharedInput(name, b"", needed=True), IDLE)
 
     def send(self) -> None:
         """Send the supervisor the verdicts and damaged files recorded since the last call."""
@@ -390,7 +397,9 @@ class Backlog:
             return None
         self._seen.add(name)
         data = self._read(name)
-        return None if data is None else SharedInput(name, data, needed, is_recent)
+        if data is None:
+            return None
+        return SharedInput(name, data, needed, is_recent)
 
     def _read(self, name: str) -> bytes | None:
         data = self._read_file(name)

@@ -75,12 +75,15 @@ class StoredCoverage:
             owner = self.owners.get(key)
             if owner is None:
                 if self._has_room_for(key):
-                    self._values += feature_keys.is_value(key)
-                    measured.features[key], self.owners[key] = distance, measured
+                    if feature_keys.is_value(key):
+                        self._values += 1
+                    measured.features[key] = distance
+                    self.owners[key] = measured
                 continue
             is_better = (distance, size, name) < (owner.features[key], owner.size, owner.name)
             if is_better or owner.staleness:  # a stale owner may no longer have the feature
-                measured.features[key], self.owners[key] = distance, measured
+                measured.features[key] = distance
+                self.owners[key] = measured
                 del owner.features[key]
 
     def release(self, measured: MeasuredInput) -> None:
@@ -154,7 +157,8 @@ class CorpusFeatures:
         if self.is_refuted or not expected:
             return
         self._replays += 1
-        self._misses += expected.isdisjoint(branches_in(keys))
+        if expected.isdisjoint(branches_in(keys)):
+            self._misses += 1
         if self._misses >= FEWEST_MISSES and 2 * self._misses > self._replays:
             self.is_refuted = True
             for earlier in self.inputs.values():

@@ -108,7 +108,8 @@ class _Writer:
     def _of_simulation(self, script: Script) -> Iterator[Step]:
         """Yield the steps of a cluster as comments. Each stands for hundreds of calls."""
         for code, outcome in script.session[1:]:
-            yield Step(f"{sessions.COMMENT}{code}" + (f" gives {outcome}" if outcome else ""))
+            text = f"{code} gives {outcome}" if outcome else code
+            yield Step(sessions.COMMENT + text)
 
     def _with_calls(
         self,
@@ -151,10 +152,11 @@ def _with_plainer_arguments(story: Sequence[Request]) -> Iterator[list[Request]]
             continue
         letters = (letter if isinstance(old, str) else letter.encode() for letter in "abcxyz")
         new = next((letter for letter in letters if letter not in values), old)
-        yield [
-            request._replace(arguments=tuple(new if it == old else it for it in request.arguments))
-            for request in story
-        ]
+        simpler = []
+        for request in story:
+            arguments = tuple(new if value == old else value for value in request.arguments)
+            simpler.append(request._replace(arguments=arguments))
+        yield simpler
 
 
 def _set_up_of(folder: pathlib.Path) -> tuple[str, list[str]]:
@@ -169,6 +171,9 @@ def _set_up_of(folder: pathlib.Path) -> tuple[str, list[str]]:
             folders.append(str(path))
         else:
             files.append(str(path))
-    commands = [shlex.join(["mkdir", "-p", *folders])] if folders else []
-    commands += [shlex.join(["touch", *files])] if files else []
+    commands = []
+    if folders:
+        commands.append(shlex.join(["mkdir", "-p", *folders]))
+    if files:
+        commands.append(shlex.join(["touch", *files]))
     return str(folder), [f"$ {command}" for command in (*commands, *links)]

@@ -50,14 +50,20 @@ def _needed(script: Script, statements: Sequence[str]) -> tuple[list[str], list[
     """Return the sorted imports and the definitions that some statements use."""
     names = _names(statements)
     definitions: list[str] = []
-    while added := [
-        one for one in script.definitions if _binds(one) & names and one not in definitions
-    ]:
+    while True:  # a definition may use further ones
+        remaining = (source for source in script.definitions if source not in definitions)
+        added = [source for source in remaining if _binds(source) & names]
+        if not added:
+            break
         definitions += added
         names |= _names(added)
     imports = {line for line in (*script.imports, *_ALWAYS_AVAILABLE) if _binds(line) & names}
-    ordered = sorted(imports, key=lambda line: (not is_standard(line), line[0] == "f", line))
-    return ordered, [one for one in dict.fromkeys(script.definitions) if one in definitions]
+    in_order = [source for source in dict.fromkeys(script.definitions) if source in definitions]
+    return sorted(imports, key=_import_order), in_order
+
+
+def _import_order(statement: str) -> tuple[bool, bool, str]:
+    return not is_standard(statement), statement.startswith("from"), statement
 
 
 def _names(sources: Iterable[str]) -> set[str]:

@@ -29,6 +29,8 @@ from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine, clear_caches
 
 MOST_VARIANTS: Final = 30
 MOST_SAMPLES: Final = 60
+_SWEEPS: Final = 4
+"""The number of passes over the samples, because the time may end before all have run."""
 LARGEST_BYTES: Final = 1000
 MOST_S: Final = 0.4
 """The CPU seconds after which no further variant is traced. The samples get as much again."""
@@ -109,13 +111,15 @@ def _compare(spectrum: _Spectrum, loaded: Loaded, failed: FailedCase, seeds: Seq
 
 def _samples(loaded: Loaded, check: str, seeds: Sequence[str]) -> Iterator[bytes]:
     """Yield examples and seeds, so that any beginning of the sequence is spread over them."""
-    inputs = [*load(loaded.subject.examples)(check)] if loaded.subject.examples else []
+    inputs: list[bytes] = []
+    if loaded.subject.examples:
+        inputs += load(loaded.subject.examples)(check)
     for folder in map(pathlib.Path, seeds):
         inputs += (path.read_bytes() for path in sorted(folder.glob("*")) if path.is_file())
     inputs = [data for data in inputs if len(data) <= LARGEST_BYTES]
     spread = inputs[:: max(len(inputs) // MOST_SAMPLES, 1)]
-    for offset in range(4):
-        yield from spread[offset::4]
+    for offset in range(_SWEEPS):
+        yield from spread[offset::_SWEEPS]
 
 
 def _place(step: Step) -> tuple[str, int]:

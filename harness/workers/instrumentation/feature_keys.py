@@ -46,7 +46,7 @@ _traced: Final[dict[int, int]] = {}
 
 def module_id(name: str) -> int:
     """Return the part of a key that stands for a module."""
-    return zlib.crc32(name.encode(errors="replace")) or 1
+    return zlib.crc32(name.encode(errors="replace")) or 1  # 0 is `FOREIGN`
 
 
 def function_id(module: str, codes: Iterable[types.CodeType]) -> int:
@@ -69,7 +69,8 @@ def recording(function: int, reserve: Callable[[], int]) -> Callable[[], int]:
 
 def record_constants(function: int, codes: Iterable[types.CodeType]) -> None:
     """Record the numbers that a function's code has without atheris."""
-    positions = itertools.count((function + 1 << _POSITION_BITS) - 1, -1)
+    last_position = ((function + 1) << _POSITION_BITS) - 1
+    positions = itertools.count(last_position, -1)  # `recording` counts up from the other end
     for code in codes:
         for constant in code.co_consts:
             if type(constant) is int and constant in _HOOK_SITES:
@@ -116,12 +117,12 @@ def branches_in(keys: Iterable[int]) -> set[int]:
 
 def function_of(key: int) -> int:
     """Return the `function_id` in a key."""
-    return key >> _POSITION_BITS + KIND_BITS
+    return key >> (_POSITION_BITS + KIND_BITS)
 
 
 def module_of(key: int) -> int:
     """Return the `module_id` in a key, or `FOREIGN`."""
-    return key >> _WITHIN_MODULE + KIND_BITS
+    return key >> (_WITHIN_MODULE + KIND_BITS)
 
 
 def _digest(value: object, bits: int) -> int:

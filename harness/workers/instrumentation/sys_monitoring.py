@@ -119,7 +119,9 @@ def first_number(code: types.CodeType) -> int | None:
 
 def number_of(mark: str, source: int, destination: int) -> int:
     """Return the number that `follow` gives a branch."""
-    return _numbers[mark] if destination == ENTRY else _numbers[mark] + (source << 20) + destination
+    if destination == ENTRY:
+        return _numbers[mark]
+    return _numbers[mark] + (source << 20) + destination
 
 
 def watch(code: types.CodeType) -> None:

@@ -62,7 +62,7 @@ def of_crash(crash: Crash) -> CrashOrigin:
     """Return the origin of a stored crash, with the name that its code or test has now."""
     crash = subject_identity.followed(crash)
     example = crash.example
-    case = crash.example.failure.case
+    case = example.failure.case
     test = current_name(case.test, case.meaning) if case and case.test else ""
     return CrashOrigin(job_name(example.replay_selection), test, is_local(example.source))
 

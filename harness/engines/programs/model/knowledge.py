@@ -268,12 +268,12 @@ class Knowledge:
         with self.inspecting(member.name):
             shared = getattr(function, "__func__", function)
             if id(shared) not in self._signatures or function is None:
-                declared = signatures.without_parameters if member.kind == GET else function
-                self._signatures[id(shared)] = (
-                    shared,
-                    signatures.signature_of(declared, int(member.kind != CALL)),
-                )
-            return self._signatures[id(shared)][1]
+                if member.kind == GET:
+                    function = signatures.without_parameters
+                signature = signatures.signature_of(function, int(member.kind != CALL))
+                self._signatures[id(shared)] = (shared, signature)
+            _, signature = self._signatures[id(shared)]
+            return signature
         return Signature(signatures.without_parameters, 0)
 
     def of(self, step: Step) -> KnownCallable:
@@ -408,7 +408,7 @@ class Knowledge:
     def notice(self, sample: KnownProgram, *, is_generated: bool = False) -> None:
         """Learn which types a program that has returned takes and makes."""
         steps = sample.program.steps
-        last = len(sample.program.steps) - 1
+        last = len(steps) - 1
         step = steps[last]
         result = sample.kinds[last]
         known = self.of(step)

@@ -112,7 +112,10 @@ def main(arguments: list[str]) -> int:
     task = _Task(spec, orders)
     confinement.begin_loading(spec)
     children = []
-    for work in (task.tests,) if orders.get("omits_examples") else (task.tests, task.examples):
+    recordings = [task.tests]
+    if not orders.get("omits_examples"):
+        recordings.append(task.examples)
+    for work in recordings:
         if (pid := os.fork()) == 0:
             try:
                 limits.die_with_parent()

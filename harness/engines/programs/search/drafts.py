@@ -259,7 +259,7 @@ class Draft:
 
     def _value(self, site: ValueSite) -> Value:
         rng = self._rng
-        way = self._rng.random()
+        way = rng.random()
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
         if site.is_called and rng.random() < (0.3 if site.kinds else 0.85):

@@ -127,7 +127,7 @@ class Mutations:
         for _ in range(4):
             index = last if rng.random() < 0.4 else rng.randint(0, last)
             step = steps[index]
-            known = self._knowledge.of(steps[index])
+            known = self._knowledge.of(step)
             given = len(step.arguments) - known.offset
             if given or step.keywords or known.signature.options(given):
                 break

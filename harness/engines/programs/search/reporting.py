@@ -109,7 +109,7 @@ class Reporter:
         The rules for generated arguments do not apply. A shrunk call might fail on the base, too.
         """
         runner = self._runner
-        seen = self._seen[failure_key(self._runner, error)]
+        seen = self._seen[failure_key(runner, error)]
         if runner.program and runner.program.prop:
             program = runner.program
             rule = Rule.WEAK_PROPERTY
