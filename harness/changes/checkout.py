@@ -1,4 +1,8 @@
-"""The temporary copy of a commit, in which the gate, `fuzz diff` and `--same-as` run the base."""
+"""The temporary copy of a commit, in which the gate, `fuzz diff` and `--same-as` run the base.
+
+The copy shares the working tree's installed dependencies, unchanged submodules and local
+configuration (see `local_files`). It gets no build results, because they would contain the change.
+"""
 
 from __future__ import annotations
 

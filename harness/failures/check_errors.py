@@ -2,7 +2,7 @@
 
 The absence of the subject's frames proves nothing: a C extension has none, and a wrong result of
 the subject may fail in the check's next line. Each rule therefore needs positive evidence, and any
-other exception stays a crash of the subject. README.md lists the rules.
+other exception stays a crash of the subject, and so do a check's hangs and its lack of memory.
 """
 
 from __future__ import annotations

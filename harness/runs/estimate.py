@@ -1,8 +1,11 @@
-"""Estimates the chance that more fuzzing reaches a new branch (see README.md).
+"""Estimates the chance that more fuzzing reaches a new branch.
 
 A search that found branches in its latest doublings of effort tends to find more in the next ones.
 Each discovery is therefore weighted by how late it came, and the sum gives the rate of a Poisson
 process. `fuzz bench estimate` checks the result, and `--fit` derives the constants.
+
+A discovery is an input of the search that raises the number of branches. Go reports coverage in
+intervals, so its close discoveries count as one.
 """
 
 from __future__ import annotations

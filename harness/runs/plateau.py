@@ -1,4 +1,8 @@
-"""The rule of `--until-plateau`, and its effect on the jobs of a run on one machine."""
+"""The rule of `--until-plateau`, and its effect on the jobs of a run on one machine.
+
+The times of a check's workers add up, and a find of any of them restarts the count. So does a
+branch from the corpus, because earlier runs do not count.
+"""
 
 from __future__ import annotations
 

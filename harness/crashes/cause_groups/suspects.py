@@ -1,4 +1,8 @@
-"""Finds the lines and words that failing inputs share and that passing inputs rarely have."""
+"""Finds the lines and words that failing inputs share and that passing inputs rarely have.
+
+Lines are traced only for exceptions and violations of Python code in the check's own process. Other
+crashes, flaky ones and those with secrets in their inputs are grouped by the other clues.
+"""
 
 from __future__ import annotations
 

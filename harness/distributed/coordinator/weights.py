@@ -1,4 +1,8 @@
-"""Weighs the jobs of a distributed run by their histories, once before it starts."""
+"""Weighs the jobs of a distributed run by their histories, once before it starts.
+
+The shares stay fixed during the run. Nodes report no states, so a state machine in a pytest suite
+does not raise the evidence that saturation needs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Keeps the code under test away from the dask worker's keys and from the cluster's ports."""
+"""Keeps the code under test away from the dask worker's keys and from the cluster's ports.
+
+A key that is written into a dask configuration file is not hidden. The dashboards and the ports of
+other dask workers stay reachable.
+"""
 
 from __future__ import annotations
 

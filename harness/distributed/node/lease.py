@@ -1,4 +1,8 @@
-"""The times after a report at which a node gives up its work, unless a new order has come."""
+"""The times after a report at which a node gives up its work, unless a new order has come.
+
+Cancelling a dask task would leave its processes running, and dask does not notice a frozen process
+or a cut link in time. A node therefore has to stop by itself.
+"""
 
 from __future__ import annotations
 

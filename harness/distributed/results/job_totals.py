@@ -1,4 +1,8 @@
-"""Folds the workers of one job on all nodes into the figures and the health of one job."""
+"""Folds the workers of one job on all nodes into the figures and the health of one job.
+
+Executions and times add up. Branches and features are the largest counts of any worker, which are
+lower bounds of their union. A job passes the health check if it passes on one node.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Makes inputs with sizes next to a boundary, and with lengths that disagree."""
+"""Makes inputs with sizes next to a boundary, and with lengths that disagree.
+
+Resizing adjusts the surrounding length fields, but not checksums, counts or offsets.
+"""
 
 from __future__ import annotations
 

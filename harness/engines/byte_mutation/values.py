@@ -1,4 +1,7 @@
-"""Changes one value of an input that consists of several, and leaves the others as they are."""
+"""Changes one value of an input that consists of several, and leaves the others as they are.
+
+A size that the harness computes, such as half of the remaining bytes, is not followed.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Finds the user's frame of a native failure and its statement. See docs/explanation/crash-ids.md.
 
 This happens once, when the failure is seen, because the source code may be missing later.
+
+Without the source code, a failure has no statement, and helpers are recognized only by their names.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ The code under test must not notice the extra frame, because it may look at its 
 tracebacks decide crash IDs. Python omits a frame from the stack and from tracebacks for as long as
 it runs instructions before its first RESUME. The prologue therefore jumps back there for the call.
 A stub lacks RETURN_GENERATOR too, so it returns the generator or coroutine of that call as it is.
+
+A tracer or a profiler still sees one more call. Since Python 3.13, faulthandler ends a stack at a
+stub, so only a replay has the whole stack of a fatal signal in a first call.
 """
 
 from __future__ import annotations

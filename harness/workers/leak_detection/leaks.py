@@ -1,6 +1,9 @@
 """Watches a worker for resources that grow with its executions, and ends it before they run out.
 
 The worker only reports a suspected leak. A clean process confirms it (see `leak_probe`).
+
+A replaced worker without a confirmed leak is only mentioned. Python 3.12.0 to 3.12.4 cause that in
+checks that measure their peak memory.
 """
 
 from __future__ import annotations
