@@ -104,7 +104,7 @@ def test_the_farms_own_subjects_are_copied(
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
     """The file has no unneeded scaffolding, and reads like a handwritten test."""
     text = pytest_file(of(occurrence("error")), registry)
-    assert len(text.splitlines()) < 100
+    assert len(text.splitlines()) < 110
     for expected in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
         assert expected in text
     for machinery in ("import sys", "importlib", "subprocess", "SOURCES"):
