@@ -114,7 +114,9 @@ def _require(
         )
     for (words, wanted), reply in zip(commands, replies, strict=True):
         if not _matches(reply, wanted):
-            name = words[0].decode()
+            # The name of an unknown command is the input, which would give each its own crash ID.
+            is_unknown = situation is Situation.UNKNOWN_COMMAND
+            name = "an unknown command" if is_unknown else words[0].decode()
             raise Violation(
                 f"serve: the reply to {name} is wrong",
                 f"command {words}"[:300],

@@ -94,6 +94,20 @@ def test_a_server_with_wrong_replies_is_detected(
     assert re.search(message, caught.value.oracle)
 
 
+@pytest.mark.parametrize("name", [b"a\n", b"\xff\r"])
+def test_the_name_of_an_unknown_command_is_not_in_the_crash_key(name: bytes) -> None:
+    good = subjects.reference()
+
+    def serve_anything(data: bytes) -> bytes:
+        assert good.serve is not None
+        replies = good.serve(data)
+        return b"+OK\r\n" if replies.startswith(b"-") else replies
+
+    with pytest.raises(Violation) as caught:
+        serve.check(b"\x00" + name, Implementation("bad", good.read, serve=serve_anything))
+    assert caught.value.oracle == "serve: the reply to an unknown command is wrong"
+
+
 def test_an_error_that_echoes_a_line_ending_is_detected() -> None:
     """A command name that contains a reply must not inject that reply."""
     good = subjects.reference()
