@@ -177,7 +177,10 @@ class Implementation:
     peak_per_byte: int = 1024
     """For `total`: the allowed bytes of memory per byte of input, on top of a fixed amount."""
     deep_bytes: int = 512 * 1024
-    """For `total`: the size up to which a part of an input is repeated. 0 disables that."""
+    """For `total`: the size up to which a part of an input is repeated. 0 disables that.
+
+    A native stack overflows only at about 100,000 levels.
+    """
     variants: tuple[Implementation, ...] = ()
     """Other documented modes of the same implementation, which receive the same inputs."""
     guide: Decode | None = None

@@ -1,4 +1,4 @@
-"""Splits an input into a header field, and represents parsed fields as plain data."""
+"""Reads an input as one header field, `Name: value`, and represents parsed fields as plain data."""
 
 from __future__ import annotations
 

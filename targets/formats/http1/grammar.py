@@ -16,7 +16,10 @@ _PIECES: Final = re.compile(rb"\r\n|[A-Za-z0-9\-]+|.", re.DOTALL)
 
 
 def connection(draw: Draw, responses: bool | None = None) -> bytes:
-    """Generate a stream of one to three messages, often followed by a plain extra message."""
+    """Generate a stream of one to three messages, often followed by a plain extra message.
+
+    A parser that has lost the framing misreads the extra one.
+    """
     if responses is None:
         responses = draw.chance(0.4)
     make = _response if responses else _request

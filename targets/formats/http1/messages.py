@@ -1,4 +1,8 @@
-"""The messages of a connection as plain data, in the same form for every implementation."""
+"""The messages of a connection as plain data, in the same form for every implementation.
+
+An input is the bytes of one connection. If it starts with `HTTP/`, it has a server's responses,
+which are parsed once as those to GET and once as those to HEAD. Otherwise it has requests.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Represents forms as plain data, and splits an input into Content-Type and body."""
+"""Represents forms as plain data, and splits an input into its Content-Type line and its body."""
 
 from __future__ import annotations
 

@@ -125,6 +125,7 @@ def python_multipart() -> Implementation:
         return _form(_run(start, exceptions.FormParserError, data))
 
     def require_few_records(data: bytes) -> None:
+        # A log record for each byte lets a client fill the server's disk.
         if records.count > 50 and records.count > len(data) // 8:
             raise Violation(
                 "total: python-multipart writes log records for single bytes",

@@ -2,6 +2,7 @@
 
 No SQL is parsed or rewritten, so no syntax can bypass a filter, and not even an error message can
 reveal another user's row. In return, each statement takes time proportional to the user's rows.
+An update that changes nothing leaves the copy as it was, and therefore triggers nothing.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The check `apps` installs, populates and reads real applications through their own pages."""
+"""The check `apps` installs, populates and reads real applications through their own pages.
+
+These nightly tests need the Debian packages mariadb-server, npm, php-cli, php-laravel-framework,
+php-mysql, php-sqlite3, wordpress and wordpress-theme-twentytwentythree. npm fetches the WordPress
+plugin for SQLite.
+"""
 
 from __future__ import annotations
 
@@ -32,8 +37,7 @@ def bring(name: str, here: pathlib.Path, *needed: str) -> None:
     """Copy a sample project, or skip the test if a program or file that it needs is missing."""
     missing = [one for one in needed if not (shutil.which(one) or pathlib.Path(one).exists())]
     if missing:
-        # Only these nightly tests need these Debian packages.
-        pytest.skip(f"no {', '.join(missing)}: see targets/release/README.md")
+        pytest.skip(f"no {', '.join(missing)}: see the docstring of this module")
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
 
