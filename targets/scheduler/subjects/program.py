@@ -5,9 +5,10 @@ from __future__ import annotations
 import datetime
 from typing import Final
 
-from fuzzfarm.targets.scheduler.interface import Run
+from fuzzfarm.targets.scheduler.interface import ADDING, Run
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.operations import NEW, OPEN, Interface, Kind, Operation
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramError
 from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject, milliseconds
 
 _NAME: Final = {"name": Kind.TEXT}
@@ -80,7 +81,15 @@ class Scheduler(RemoteObject):
 
     @classmethod
     def _members(cls, remote: Remote) -> dict[str, object]:
-        """Return the attributes, without the tick if the program's timers run the jobs."""
+        """Return the attributes, without the tick if the program's timers run the jobs.
+
+        Raise ProgramError if the program has no way to add a job, or to report its runs.
+        """
+        for alternatives in (ADDING, ("run_due", "runs")):
+            if not any(map(remote.lists, alternatives)):
+                names = " or ".join(remote.operations[method].name for method in alternatives)
+                subject = remote.program.settings.subject
+                raise ProgramError(f"{subject} does not list {names}: add one of them")
         found = super()._members(remote)
         if remote.lists("runs"):
             found.pop("run_due", None)

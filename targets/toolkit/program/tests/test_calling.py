@@ -9,6 +9,7 @@ import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, Timeline
 from fuzzfarm.targets.kv.subjects.program import INTERFACES
+from fuzzfarm.targets.scheduler.subjects import program as scheduler_program
 from fuzzfarm.targets.support import effort
 from fuzzfarm.targets.toolkit.program import connection
 from fuzzfarm.targets.toolkit.program.calling import Program
@@ -59,6 +60,20 @@ def get(program, key):
 
 def store_of(program):
     return Remote(program, INTERFACES[0]).stand_in
+
+
+@pytest.mark.parametrize(
+    ("listed", "missing"),
+    [
+        ("scheduler.add_once", "scheduler.run_due or scheduler.runs"),
+        ("scheduler.runs", "scheduler.add or scheduler.add_interval or scheduler.add_once"),
+    ],
+)
+def test_a_scheduler_has_to_list_one_of_each_group_of_alternatives(started, listed, missing):
+    program = started("scheduler.new", "scheduler.remove", listed)
+    remote = Remote(program, scheduler_program.INTERFACES[0])
+    with pytest.raises(ProgramError, match=f"program:a does not list {missing}: add one of them"):
+        _ = remote.stand_in
 
 
 def test_one_process_answers_all_calls_and_ends_with_its_owner(started):
