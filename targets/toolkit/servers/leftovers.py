@@ -31,6 +31,7 @@ def worker_tag() -> str:
     """Return seven letters and digits that identify this process among a server's clients.
 
     A process ID alone is not enough: containers and machines reach one server with equal IDs.
+    The tag therefore also depends on the boot and the PID namespace.
     """
     return _tag(os.getpid())
 
