@@ -12,15 +12,17 @@ import yaml
 
 from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
 
 
-def shell(line, folder):
-    variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
-    variables["PATH"] = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    variables |= {
+def shell(line, folder, variables=None):
+    if variables is None:
+        variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
+        variables["PATH"] = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    variables = variables | {
         f"GIT_{who}_{what}": "x" for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")
     }
     line = line.replace("@COMMIT", f"@{'0' * 40}")
@@ -38,26 +40,54 @@ def shell(line, folder):
     return done.stdout
 
 
-def follow_tutorial(project):
+def apply(diff, file):
+    text = file.read_text(encoding="utf-8")
+    for hunk in diff.split("@@\n"):
+        lines = hunk.splitlines(keepends=True)
+        old = "".join(line[1:] for line in lines if not line.startswith("+"))
+        new = "".join(line[1:] for line in lines if not line.startswith("-"))
+        assert text.count(old) == 1, old
+        text = text.replace(old, new)
+    file.write_text(text, encoding="utf-8")
+
+
+def follow_tutorial(project, variables=None):
     """Write the page's files, run its commands, compare their output, and return the crashes."""
+    require("go")
     printed = ""
     for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
-        if name:
+        if language == "diff":
+            apply(content, project / name)
+        elif name:
             (project / name).parent.mkdir(parents=True, exist_ok=True)
             (project / name).write_text(content, encoding="utf-8")
         elif language == "sh":
-            printed = "".join(shell(line, project) for line in content.splitlines())
+            printed = "".join(shell(line, project, variables) for line in content.splitlines())
         else:
             assert [line for line in content.splitlines() if line not in printed] == [], printed
-    return json.loads(shell("triage list --json", project))["crashes"]
+    return json.loads(shell("triage list --json", project, variables))["crashes"]
+
+
+def test_the_readme_shows_only_output_that_the_tutorial_gets():
+    readme = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8")
+    tutorial = PAGE.read_text(encoding="utf-8")
+    shown = [
+        line.removeprefix("+").strip()
+        for language, _, content in BLOCK.findall(readme)
+        if language != "sh"
+        for line in content.splitlines()
+    ]
+    assert len(shown) > 10
+    assert [line for line in shown if line not in tutorial] == []
 
 
 @pytest.mark.integration
 @pytest.mark.core
 def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
     crashes = follow_tutorial(tmp_path)
-    assert [crash["state"] for crash in crashes] == ["fixed", "fixed"]
-    committed = shell("git ls-files .fuzzfarm", tmp_path)
+    assert [crash["state"] for crash in crashes] == ["fixed"] * 3
+    committed = shell("git ls-files", tmp_path)
+    assert "fuzz/bin/fuzz_path" not in committed
     report = (tmp_path / "report.html").read_text(encoding="utf-8")
     for crash in crashes:
         assert f"/{crash['id']}\n" in committed
@@ -69,13 +99,11 @@ def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
 
 
 @pytest.mark.nightly
-def test_the_gate_fails_in_a_fresh_checkout_if_a_bug_of_the_tutorial_returns(tmp_path):
+def test_the_gate_fails_in_a_fresh_checkout_if_the_bugs_of_the_tutorial_return(tmp_path):
     crashes = follow_tutorial(tmp_path)
-    gate = "fuzz gate --base main --executions 20 --jobs 1"
-
-    shell("git clean -dxf && git restore --source HEAD~1 cache", tmp_path)
-    printed = shell(f"{gate}  # exits with code 1", tmp_path)
+    shell("git clean -dxf", tmp_path)
+    for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
+        if name and language != "diff":
+            (tmp_path / name).write_text(content, encoding="utf-8")
+    printed = shell("fuzz gate --base main --executions 20 --jobs 1 # exits with code 1", tmp_path)
     assert [crash["id"] for crash in crashes if crash["id"] not in printed] == []
-
-    shell("git restore cache && sed -i 's|size < 1000:|size <= 1000:|' cache/sizes.py", tmp_path)
-    assert "size=1000\n" in shell(f"{gate} tests/  # exits with code 1", tmp_path)

@@ -13,6 +13,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings, download_settings
 from fuzzfarm.harness.tests.test_packaging import locked_versions, unzipped
+from fuzzfarm.harness.tests.test_tutorial import follow_tutorial
 from fuzzfarm.targets.support.uv_program import find_uv
 
 pytestmark = pytest.mark.integration
@@ -185,3 +186,16 @@ def test_one_command_adds_the_missing_subjects_and_keeps_the_extras(shell):
     shell.run(line.partition("need packages: ")[2])
     shell.run(run)
     shell.run(f"fuzz run api {BRIEFLY}")
+
+
+@pytest.mark.nightly
+def test_the_tutorial_works_as_it_is_written(shell, tmp_path):
+    environment = tmp_path / "environment"
+    project = tmp_path / "cache"
+    project.mkdir()
+    shell.run(f"uv venv --python .venv {environment} && uv pip install -p {environment} pytest")
+    variables = shell.variables | {"VIRTUAL_ENV": str(environment), "COLUMNS": "100"}
+    variables["PATH"] = f"{environment}/bin:{variables['PATH']}"
+    variables["GOCACHE"] = str(tmp_path / "go")
+    crashes = follow_tutorial(project, variables)
+    assert [crash["state"] for crash in crashes] == ["fixed"] * 3
