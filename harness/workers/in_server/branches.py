@@ -66,14 +66,14 @@ class BranchProbe(import_hook.Finder):
             spec.loader = _Loader(fullname, str(spec.origin), self)
         return spec
 
-    def instrumented(self, name: str, path: str) -> types.CodeType:
+    def instrumented(self, name: str, path: str, *, is_script: bool) -> types.CodeType:
         """Return the instrumented code of a file, whose edges are the same in every process."""
         if not self._is_hooked:
             self._is_hooked = True
             self._hook()
         plain = import_hook.plain_code(name, path)
         source = SubjectModule(name, path, plain, string_hooks.rewritten, has_fixed_numbers=True)
-        code = source.instrument(CALLS)
+        code = source.instrument_script(CALLS) if is_script else source.instrument(CALLS)
         self._channel.add_words(code_words.best(code_words.words_of_code(code)))
         if "pickle" in code.co_names:  # an ordinary input raises no audit event in `pickle.loads`
             self._channel.add_words(canaries.PICKLES)
@@ -86,7 +86,7 @@ class BranchProbe(import_hook.Finder):
         names = vars(sys.modules["__main__"])
         loader = importlib.machinery.SourceFileLoader("__main__", path)
         try:
-            code = self.instrumented("__main__", path)
+            code = self.instrumented("__main__", path, is_script=True)
         except SyntaxError:
             return  # Python reports it as usual
         names.update(__file__=path, __cached__=None, __loader__=loader)
@@ -153,4 +153,5 @@ class _Loader(importlib.machinery.SourceFileLoader):
 
     def get_code(self, fullname: str) -> types.CodeType:
         """Return the instrumented code of the module."""
-        return self._probe.instrumented(self.name, self.get_filename(fullname))
+        is_script = sys._getframe(1).f_globals.get("__name__") == "runpy"  # `python -m`
+        return self._probe.instrumented(self.name, self.get_filename(fullname), is_script=is_script)

@@ -97,14 +97,14 @@ def report_changed_atheris() -> None:
         remarks.remark(f"subject uses the slower {MECHANISM} instead of atheris, as {problem}")
 
 
-def marked(code: types.CodeType) -> types.CodeType:
+def marked(code: types.CodeType, *, is_script: bool = False) -> types.CodeType:
     """Return the code with a unique string, its *mark*, as the last constant of each function.
 
     Callbacks recognize a function by its mark. Hashing a code object is slow, and `id` raises an
-    audit event, which calls the sandbox.
+    audit event, which calls the sandbox. A script's own code gets a mark too.
     """
     constants = [marked(one) if type(one) is types.CodeType else one for one in code.co_consts]
-    if code.co_flags & inspect.CO_OPTIMIZED:
+    if is_script or code.co_flags & inspect.CO_OPTIMIZED:
         mark = f"__traced_{len(_numbers)}__"  # `code_words` skips names of this form
         _numbers[mark] = len(_numbers) + 1 << 40
         constants.append(mark)

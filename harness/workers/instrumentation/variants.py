@@ -2,8 +2,8 @@
 
 Most functions of a large package never run, and patching them all would take a minute. A module is
 therefore imported with a stub in place of each function (see `stubs`). The first call instruments
-the function, together with those defined in it. Code outside functions is never instrumented,
-because the coverage of imports does not count.
+the function, together with those defined in it. Code outside functions is instrumented only in a
+server's script, because the coverage of imports does not count.
 """
 
 from __future__ import annotations
@@ -113,6 +113,18 @@ class SubjectModule:
         self.excluded = compiled | exclusions.functions_in(self.name)
         return exclusions.replaced(self.plain, self._stand_in)
 
+    def instrument_script(self, hooks: Hooks) -> types.CodeType:
+        """Return the code to run as the main program, with its top level instrumented too.
+
+        A small server has its whole loop there. The script's functions are instrumented at once.
+        """
+        code = self.instrument(hooks)
+        if exclusions.covers(self.name):
+            return code
+        script = PatchedFunction(self, self.plain, len(self.functions))
+        self.functions.clear()  # their stubs are not used
+        return script.instrument()
+
     def _stand_in(self, code: types.CodeType) -> types.CodeType | None:
         """Return the code to import for a function, or None for other code, such as a class."""
         if code.co_qualname in self.excluded:
@@ -128,7 +140,8 @@ class SubjectModule:
         if rewrite is None or self._text is None:
             return plain
         if rewrite not in self._rewritten:
-            pairs = exclusions.pairs(self.plain, self._compile(self._text, rewrite))
+            module = self._compile(self._text, rewrite)
+            pairs = [(self.plain, module), *exclusions.pairs(self.plain, module)]
             self._rewritten[rewrite] = {
                 id(own): other for own, other in pairs if own.co_freevars == other.co_freevars
             }
@@ -305,7 +318,7 @@ class PatchedFunction:
         if hooks is not None and sys_monitoring.has_atheris():
             code = self._patched(code, hooks, (self.source.path, self._index), self._numbering())
         elif hooks is not None:
-            code = sys_monitoring.marked(code)
+            code = sys_monitoring.marked(code, is_script=self.plain is self.source.plain)
         if self.source.excluded:
             code = exclusions.restored(code, self.plain, self.source.excluded)
         if hooks is not None and not sys_monitoring.has_atheris():

@@ -70,7 +70,20 @@ async def main():
 
 asyncio.run(main())
 """
+LOOP = """\
+import socket
+import sys
+
+with socket.create_server(("127.0.0.1", int(sys.argv[1]))) as listener:
+    while True:
+        with listener.accept()[0] as client:
+            word, _, rest = client.recv(100).strip().partition(b" ")
+            if word == b"open" + b"sesame":
+                client.sendall(b"open" if int(rest) == 31337 else b"ajar")
+"""
 SERVERS = {
+    "loop": (LOOP, "server.py"),
+    "loop in a module": (LOOP, "-m server"),
     "script": (LOGIC + THREADS.format("Threading"), "server.py"),
     "forks": ("from logic import answer\n" + THREADS.format("Forking"), "server.py"),
     "asyncio": (ASYNCIO, "-m server"),
@@ -114,7 +127,7 @@ def started(tmp_path, monkeypatch):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("kind", "atheris"), [("script", "on"), ("forks", "on"), ("asyncio", "on"), ("script", "off")]
+    ("kind", "atheris"), [*((kind, "on") for kind in SERVERS), ("script", "off"), ("loop", "off")]
 )
 def test_edges_operands_and_words_arrive_and_last_across_restarts(started, kind, atheris):
     server, ask = started(kind, environment={"FUZZ_ATHERIS": atheris})
