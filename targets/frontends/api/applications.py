@@ -132,9 +132,10 @@ class Application(Server):
             application = self._application
             name = self.settings.app
             is_asgi = gateways.is_asgi(application)
-            self._gateway = (
-                gateways.Asgi(application, name) if is_asgi else gateways.Wsgi(application)
-            )
+            if is_asgi:
+                self._gateway = gateways.Asgi(application, name)
+            else:
+                self._gateway = gateways.Wsgi(application)
             blocked_calls.observer.end_start()
         usual = logging.getLogRecordFactory()
 

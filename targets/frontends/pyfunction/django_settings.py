@@ -62,7 +62,7 @@ def import_folder(root: pathlib.Path, settings: str) -> pathlib.Path:
         return (root / settings).parent
     path = settings.replace(".", "/")
     # The library itself may have a module `settings`, which is not at the top of the search path.
-    for folder in sorted(set_up_folders(root), key=lambda one: not _is_start(one, root)):
+    for folder in sorted(set_up_folders(root), key=lambda folder: not _is_start(folder, root)):
         if any(os.path.lexists(folder / f"{path}{end}") for end in (".py", "/__init__.py")):
             return folder
     return root

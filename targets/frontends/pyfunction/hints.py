@@ -67,8 +67,9 @@ def members(hint: Any) -> list[Any]:
     try:
         inner = _alternatives(hint)
         if inner is None:
-            return [Any if hint is object or isinstance(hint, typing.ForwardRef) else hint]
-        return [member for one in inner for member in members(one)]
+            is_unknown = hint is object or isinstance(hint, typing.ForwardRef)
+            return [Any] if is_unknown else [hint]
+        return [member for alternative in inner for member in members(alternative)]
     except Exception:  # aliases and bounds are evaluated only now, and may name what is not there
         return [Any]
 
@@ -84,7 +85,9 @@ def _alternatives(hint: Any) -> tuple[Any, ...] | None:
         return (hint.__supertype__,)
     if type(hint).__name__ == "TypeAliasType":
         return (hint.__value__,)
-    return typing.get_args(hint) if origin in (typing.Union, types.UnionType) else None
+    if origin in (typing.Union, types.UnionType):
+        return typing.get_args(hint)
+    return None
 
 
 def is_open(hint: Any) -> bool:

@@ -323,4 +323,6 @@ def brief_message(error: BaseException) -> str:
         return ""
     if not message.isprintable():
         message = "".join(character if character.isprintable() else "?" for character in message)
-    return message if len(message) <= MAX_MESSAGE else f"{message[: MAX_MESSAGE - 1]}…"
+    if len(message) > MAX_MESSAGE:
+        return f"{message[: MAX_MESSAGE - 1]}…"
+    return message

@@ -25,6 +25,8 @@ BUILT: Final = 0.15
 """The share of the other executions that are built anew, mostly for an operation that resists."""
 COMPARED: Final = 0.05
 """The share of the executions without anything new whose comparisons are followed up."""
+SHRUNK_OCCURRENCES: Final = (1, 8, 64)
+"""The occurrences of one failure that are shrunk."""
 MOST_WAITING: Final = 2000
 MOST_SLOTS: Final = 3000
 
@@ -46,7 +48,11 @@ class Planner:
         self._api = api
         self._rng = rng
         has_second = api.sessions is not None and len(api.sessions.login.users) > 1
-        users = ["", *[steps.NOBODY] * bool(api.operations.protected), *[steps.SECOND] * has_second]
+        users = [""]
+        if api.operations.protected:
+            users.append(steps.NOBODY)
+        if has_second:
+            users.append(steps.SECOND)
         self._builder = Builder(api, rng)
         self._mutator = Mutator(self._builder, users, rng)
         self._stages = Stages(self._builder, users, rng)
@@ -109,10 +115,12 @@ class Planner:
     def _random(self) -> Steps:
         builder = self._builder
         rng = self._rng
-        chance = self._rng.random()
+        chance = rng.random()
         if chance < GENERATED or not self._pool:
             step = builder.generated(rng.choice(builder.labels))
-            return builder.extended([], step) if rng.random() < 0.6 else [step] if step else []
+            if rng.random() < 0.6:
+                return builder.extended([], step)
+            return [step] if step else []
         if chance < GENERATED + BUILT:
             resisting = [it for it in builder.labels if not builder.successes[it]]
             label = rng.choice(resisting if resisting and rng.random() < 0.5 else builder.labels)
@@ -127,11 +135,9 @@ class Planner:
         )
         if mutant[-1].is_read or rng.random() < 0.4:
             return mutant
-        return (
-            self._stages.with_uses(mutant)
-            if rng.random() < 0.4
-            else self._stages.with_reads(mutant, 2)
-        )
+        if rng.random() < 0.4:
+            return self._stages.with_uses(mutant)
+        return self._stages.with_reads(mutant, 2)
 
     def observe(self, outcome: PlanOutcome) -> None:
         """Learn from the execution that has just ended."""
@@ -209,9 +215,8 @@ class Planner:
             self._stages.failures[run.steps[len(run.history)].operation] += 1
         if is_established:
             return
-        if self._failures[failure] in (1, 8, 64) and not self._api.stalled & {
-            it.operation for it in run.steps
-        }:
+        is_stalled = any(step.operation in self._api.stalled for step in run.steps)
+        if self._failures[failure] in SHRUNK_OCCURRENCES and not is_stalled:
             self._urgent.append(shrinking.shrink(run))
 
 

@@ -24,7 +24,7 @@ _collections: Final[list[dict[str, str]]] = []
 def note_rejection(contract: Contract, argument: object, rejection: str) -> None:
     """Record that the code has rejected an input. Raise Violation if its contract forbids that."""
     if not (_collections or contract.accepted):
-        return
+        return  # the usual case outside the gate, which must not pay for a digest
     digest = hashlib.sha256(ascii(argument).encode()).hexdigest()[:16]
     if _collections:
         _collections[-1][digest] = cause_in(rejection)

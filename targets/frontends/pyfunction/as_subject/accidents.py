@@ -50,6 +50,7 @@ def is_accident(code: Code, call: Call) -> bool:
     if (fits := _fits_hints(code, call)) is not None:
         return fits
     if isinstance(error, AttributeError):
+        # An attribute that a plain argument lacks shows only that the code wants another type.
         return error.obj is None or code.is_own(type(error.obj).__module__)
     if isinstance(error, TypeError):
         return _UNRELATED_TO_ARGUMENTS.search(str(error)) is not None
@@ -64,4 +65,6 @@ def _fits_hints(code: Code, call: Call) -> bool | None:
     outermost = hints[0].partition("[")[0]
     if re.search(rf"\b{type(call.arguments[0]).__name__}\b", outermost):
         return True
-    return False if _PLAIN_TYPES.search(outermost) else None
+    if _PLAIN_TYPES.search(outermost):
+        return False
+    return None  # an alias or a protocol may include the argument's type

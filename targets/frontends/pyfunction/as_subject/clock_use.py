@@ -67,15 +67,23 @@ def places_of(code: Code) -> list[Place]:
     for module_name, module in [*sys.modules.items()]:
         if not code.is_own(module_name):
             continue
-        members = dict(surroundings.namespace_of(module))
-        for name, kind in [*members.items()]:
-            attributes = surroundings.namespace_of(kind) if issubclass(type(kind), type) else {}
-            if attributes.get("__module__") == module_name:
-                members |= {f"{name}.{key}": value for key, value in attributes.items()}
-        for name, value in members.items():
-            if function := _function_in(value.__func__ if type(value) is staticmethod else value):
+        for name, value in _members_of(module_name, module).items():
+            unwrapped = value.__func__ if type(value) is staticmethod else value
+            if function := _function_in(unwrapped):
                 found.append(Place(module_name, name, function))
     return found
+
+
+def _members_of(module_name: str, module: object) -> dict[str, Any]:
+    """Return a module's globals, and the attributes of its own classes as `CLASS.NAME`."""
+    members = dict(surroundings.namespace_of(module))
+    for name, kind in [*members.items()]:
+        if not issubclass(type(kind), type):  # `isinstance` would evaluate a lazy proxy
+            continue
+        attributes = surroundings.namespace_of(kind)
+        if attributes.get("__module__") == module_name:
+            members |= {f"{name}.{key}": value for key, value in attributes.items()}
+    return members
 
 
 def names_of_sleep(code: Code) -> list[str]:
@@ -132,12 +140,13 @@ class _Spy:
 
 def _note_reading(use: ClockUse) -> None:
     """Record a reading of the timeline that has come through no place."""
-    frame: Any = sys._getframe(2)
+    frame: Any = sys._getframe(2)  # the caller of the timeline's method
     standard = None
     while frame.f_globals is vars(surroundings):
         standard = frame
         frame = frame.f_back
-    if standard is None or frame.f_globals is globals() or _is_library(frame.f_globals):
+    is_through_spy = frame.f_globals is globals()
+    if standard is None or is_through_spy or _is_library(frame.f_globals):
         return
     if getattr(standard.f_locals.get("self"), "__name__", "") in _FUNCTIONS:
         use.has_other_clock = True

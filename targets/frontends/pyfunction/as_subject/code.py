@@ -86,19 +86,21 @@ class Code:
     def hints_of_required(self, operation: str) -> list[str]:
         """Return the type hints of an operation's required parameters, if it is the code's own."""
         is_class = inspect.isclass(self.function)
-        function: Any = getattr(self.function, operation, None) if is_class else self.function
+        function: Any = self.function
+        if is_class:
+            function = getattr(self.function, operation, None)
         if getattr(function, "__name__", "") != operation:
             return []
-        required = binding.match(function, (), leading=int(is_class or self.is_method)).unknown
+        takes_self = is_class or self.is_method
+        required = binding.match(function, (), leading=1 if takes_self else 0).unknown
         hints = signatures.annotations_of(function)
         return [str(hints.get(name, "")) for name in required]
 
     @property
     def is_asynchronous(self) -> bool:
         """Whether the code is a coroutine function or an asynchronous generator."""
-        return inspect.iscoroutinefunction(self.function) or inspect.isasyncgenfunction(
-            self.function
-        )
+        function = self.function
+        return inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
 
     def call(
         self,
@@ -115,7 +117,8 @@ class Code:
         is_awaited = False
         # A record keeps the arguments alive, which would add to a measured peak of memory.
         if calls.recordings and not tracemalloc.is_tracing():
-            call = Call.of(function, arguments, None if time is None else time.elapsed_s)
+            time_s = None if time is None else time.elapsed_s
+            call = Call.of(function, arguments, time_s)
         if time is not None:
             arguments = (function, *arguments)
             function = time.run

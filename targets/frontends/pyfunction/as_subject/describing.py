@@ -85,14 +85,13 @@ def _of_program(
     assert subject.interfaces is not None, "each target that takes code takes a program"
     name = names.required(program.subject)
     declared, settings = _declarations(target, name, options, is_program=True)
-    offered = (
-        [interface.name for interface in load(subject.interfaces)] if program.operation else []
-    )
-    if program.operation and program.operation not in offered:
-        raise FarmError(
-            f"{entry.where}: there is no operation {program.operation!r}: "
-            f"choose from {', '.join(offered)}"
-        )
+    if program.operation:
+        offered = [interface.name for interface in load(subject.interfaces)]
+        if program.operation not in offered:
+            raise FarmError(
+                f"{entry.where}: there is no operation {program.operation!r}: "
+                f"choose from {', '.join(offered)}"
+            )
     for key in features.only_for_python(declared):
         if getattr(declared, key.replace("-", "_")):
             raise FarmError(f"{entry.where}: only Python code can be tested for {key}: remove it")
@@ -135,18 +134,7 @@ def _declarations(
     if operations and not is_program:
         common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
     entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)
-    table: dict[str, Any] = {}
-    where = f"{target}@{name}"
-    for entry in default_subjects.entries().get(target, ()):
-        if user_code.split_options(entry.subject)[0] == str(name):
-            table = {key.replace("_", "-"): value for key, value in entry.declarations.items()}
-            where = where if options else entry.where
-    for key, texts in options.items():
-        outer, _, operation = key.partition(".")
-        if outer == _METHODS and operation and isinstance(table.get(_METHODS, {}), dict):
-            table[_METHODS] = {**table.get(_METHODS, {}), operation: ",".join(texts)}
-        else:
-            table[key.replace("_", "-")] = _value(texts)
+    table, where = _merged_table(target, name, options)
     hints = typing.get_type_hints(entry_class)
     for key, value in table.items():
         if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
@@ -165,6 +153,26 @@ def _declarations(
     written = {key: table[key] for key in values if key in table}
     settings[contracts.SETTING] = Contract(shape, provides - lacks, lacks, written).to_record()
     return features.declared(kind, written), settings
+
+
+def _merged_table(
+    target: str, name: Name, options: Mapping[str, Sequence[str]]
+) -> tuple[dict[str, Any], str]:
+    """Return a subject's entry with the selection's options, and the place that errors name."""
+    table: dict[str, Any] = {}
+    where = f"{target}@{name}"
+    for entry in default_subjects.entries().get(target, ()):
+        if user_code.split_options(entry.subject)[0] == str(name):
+            table = {key.replace("_", "-"): value for key, value in entry.declarations.items()}
+            if not options:
+                where = entry.where
+    for key, texts in options.items():
+        outer, _, operation = key.partition(".")
+        if outer == _METHODS and operation and isinstance(table.get(_METHODS, {}), dict):
+            table[_METHODS] = {**table.get(_METHODS, {}), operation: ",".join(texts)}
+        else:
+            table[key.replace("_", "-")] = _value(texts)
+    return table, where
 
 
 def _methods(table: Mapping[str, object], operations: Sequence[str], where: str) -> dict[str, str]:
@@ -220,5 +228,6 @@ def _is_in_library(module: locating.Module) -> bool:
         return False
     if not file.is_relative_to(root):
         return True
-    is_public = any(file.is_relative_to(it.location) for it in Inventory(root).public_packages)
+    packages = Inventory(root).public_packages
+    is_public = any(file.is_relative_to(package.location) for package in packages)
     return is_public and not suggests_tests(file.relative_to(root))

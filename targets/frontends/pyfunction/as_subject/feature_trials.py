@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit import contracts, features
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError, Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Check, Fuzz, Machine, Property, Subject, Target
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.references import load
 
@@ -77,6 +77,7 @@ class FeatureTrials:
         end_s = time.monotonic() + effort.seconds
         waiting = list(trials)
         while True:
+            # A feature that has held may settle other trials, such as further values of its key.
             settled = features.extended(declared, self._held())
             waiting = [
                 trial
@@ -113,20 +114,13 @@ class FeatureTrials:
         try:
             subject = self.adapted(line)
         except (BrokenSampleError, FarmError) as error:
-            misfit = error.__context__ if isinstance(error.__context__, MisfitError) else error
-            self._settle(line, Holding.DIFFERS, 0, str(misfit) or "the code then fails its sample")
+            self._settle(line, Holding.DIFFERS, 0, _why_unfit(error))
             return
         declared = (self.target.checks[name] for name in trial.checks)
         checks = [check.for_code or check for check in declared]
-        most = effort.cases
-        enough = ENOUGH_INPUTS
+        most, enough = _case_counts(checks[0], effort.cases)
         cases = judged = crashes = 0
-        if isinstance(checks[0], Machine):
-            most = effort.cases // MACHINE_COST
-            enough = ENOUGH_HISTORIES
-        elif isinstance(checks[0], Property):
-            most = effort.cases // MACHINE_COST
-            enough = ENOUGH_PLANS
+        if isinstance(checks[0], Property):
             judged = self.passed.get(trial.checks[0], 0)  # naming the check switches it on
         fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
 
@@ -134,7 +128,8 @@ class FeatureTrials:
             nonlocal cases, judged, crashes
             cases += 1
             if case.error is None:
-                judged += features.name_in(line) in case.use.judged
+                if features.name_in(line) in case.use.judged:
+                    judged += 1
             elif self._refutes(line, case, judged + 1):
                 return False
             else:
@@ -152,6 +147,11 @@ class FeatureTrials:
                 self._settle(line, Holding.UNDECIDED, judged, "too few cases have tested it")
             return False
 
+        self._run_cases(trial, checks, subject, receive)
+
+    def _run_cases(
+        self, trial: Trial, checks: Sequence[Check], subject: object, receive: trial_cases.Receive
+    ) -> None:
         if isinstance(checks[0], Machine):
             trial_cases.run_machine(checks[0], subject, trial.steps, self.limit, receive)
             return
@@ -174,12 +174,35 @@ class FeatureTrials:
             return False
         if line != tried:
             cases += self.results[line]["cases"]
-        key = error.oracle if isinstance(error, Violation) else type(error).__name__
-        if key in self.open_crashes:
+        if _key_of(error) in self.open_crashes:
             self._settle(line, Holding.UNDECIDED, cases, features.BLOCKED)
         else:
             self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
         return True
+
+
+def _case_counts(check: Check, inputs: int) -> tuple[int, int]:
+    """Return how many cases cost as much as some inputs, and how many must test a feature."""
+    if isinstance(check, Machine):
+        return inputs // MACHINE_COST, ENOUGH_HISTORIES
+    if isinstance(check, Property):
+        return inputs // MACHINE_COST, ENOUGH_PLANS
+    return inputs, ENOUGH_INPUTS
+
+
+def _why_unfit(error: Exception) -> str:
+    """Return why the code fails its sample with a feature, without the advice on shapes."""
+    reason = error
+    if isinstance(error.__context__, MisfitError):
+        reason = error.__context__
+    return str(reason) or "the code then fails its sample"
+
+
+def _key_of(error: Exception) -> str:
+    """Return the name that a failure has in `FeatureTrials.open_crashes`."""
+    if isinstance(error, Violation):
+        return error.oracle
+    return type(error).__name__
 
 
 def _counterexample(error: Exception, case: TriedCase) -> str:

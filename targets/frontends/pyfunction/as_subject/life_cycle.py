@@ -29,6 +29,7 @@ _PATH: Final = Role(
 _OPENING: Final = ("__aenter__", "open", "connect", "start", "init", "initialize")
 _CLOSING: Final = ("aclose", "close", "shutdown", "stop", "disconnect", "__aexit__", "__exit__")
 _EXITS: Final = ("__aexit__", "__exit__")
+"""The closing methods that take the three arguments of an exception."""
 
 
 class Location(enum.Enum):
@@ -61,7 +62,9 @@ class LifeCycle:
 
         `make` is the code with all arguments but the path.
         """
-        folder = None if self.location is Location.NONE else timeline.new_folder()
+        folder = None
+        if self.location is not Location.NONE:
+            folder = timeline.new_folder()
         instance = Instance(self, make, timeline, folder)
         timeline.before_exit(instance.close)
         instance.start(may_reject=may_reject)
@@ -80,7 +83,9 @@ class LifeCycle:
         """Return the path as an argument in a script, given the name of a `pathlib.Path`."""
         if self.parameter is None:
             return []
-        path = f'{folder} / "{FILE_NAME}"' if self.location is Location.FILE else folder
+        path = folder
+        if self.location is Location.FILE:
+            path = f'{folder} / "{FILE_NAME}"'
         value = path if self.takes_path_object else f"str({path})"
         if self.parameter.kind is self.parameter.POSITIONAL_ONLY:
             return [value]
@@ -122,7 +127,7 @@ class Instance:
     def close(self) -> None:
         """Close the user's object, unless it is closed."""
         was_open = self.is_open
-        self.is_open = False
+        self.is_open = False  # if closing fails, the timeline must not try it again
         if was_open and self.life.closing:
             self._call(bound(self.value, self.life.closing))
 
@@ -163,8 +168,11 @@ def bound(value: object, method: str) -> functools.partial[Any]:
 def _spelled(value: object, variable: str, method: str) -> list[str]:
     if not method:
         return []
-    call = f"{variable}.{method}({'None, None, None' if method in _EXITS else ''})"
-    return [f"await {call}" if inspect.iscoroutinefunction(getattr(value, method)) else call]
+    arguments = "None, None, None" if method in _EXITS else ""
+    call = f"{variable}.{method}({arguments})"
+    if inspect.iscoroutinefunction(getattr(value, method)):
+        call = f"await {call}"
+    return [call]
 
 
 def learn(
@@ -189,10 +197,12 @@ def _first_instance(life: LifeCycle, make: Callable[..., object], timeline: Time
     value = instance.value
     # An object that only has `open(key)` or `start(job)` needs no opening.
     opening = _method(life.code, value, "open", _OPENING)
-    names: tuple[str, ...] = ("__aexit__",) if opening == "__aenter__" else ()
-    if not opening and _is_plain(value, "close"):
-        names = ("close",)  # synchronous code, such as Django's caches, may also offer `aclose`
-    closing = _method(life.code, value, "close", (*names, *_CLOSING))
+    preferred: tuple[str, ...] = ()
+    if opening == "__aenter__":
+        preferred = ("__aexit__",)
+    elif not opening and _is_plain(value, "close"):
+        preferred = ("close",)  # synchronous code, such as Django's caches, may also offer `aclose`
+    closing = _method(life.code, value, "close", (*preferred, *_CLOSING))
     if opening and "open" not in life.code.methods and not _may_open(value, opening, closing):
         opening = ""
     methods = [getattr(value, name) for name in (opening, closing) if name]
@@ -203,7 +213,7 @@ def _first_instance(life: LifeCycle, make: Callable[..., object], timeline: Time
         is_asynchronous=any(map(inspect.iscoroutinefunction, methods)),
     )
     if opening:
-        instance.is_open = False
+        instance.is_open = False  # an object that fails to open must not be closed
         life.code.call(bound(value, opening), time=timeline, may_reject=False)
         instance.is_open = True
     return instance
@@ -246,7 +256,9 @@ def _needs_nothing(value: object, name: str) -> bool:
 def is_awaited(code: Code) -> bool:
     """Return whether a coroutine function of a class may open or close its instances."""
     for operation, usual in (("open", _OPENING), ("close", ("close", *_CLOSING))):
-        names = (code.methods[operation],) if operation in code.methods else usual
+        names: tuple[str, ...] = usual
+        if operation in code.methods:
+            names = (code.methods[operation],)
         methods = (inspect.getattr_static(code.function, name, None) for name in names)
         if inspect.iscoroutinefunction(next(filter(None, methods), None)):
             return True
@@ -275,7 +287,9 @@ def _locations(
             )
         yield LifeCycle(code)
         return
-    locations = [Location.FOLDER] if parameter is folder else [Location.FILE, Location.FOLDER]
+    locations = [Location.FOLDER]
+    if parameter is not folder:  # a name such as `path` may stand for either
+        locations = [Location.FILE, Location.FOLDER]
     hint = str(parameter.annotation)
     wants_object = "Path" in hint and "str" not in hint
     for location in locations:

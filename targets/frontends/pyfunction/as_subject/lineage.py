@@ -140,6 +140,7 @@ def replacements(
 
 def earlier(target: str, name: CodeName) -> tuple[CodeName, ...]:
     """Return the names that Git shows for some code. With a `target`, its setting counts too."""
+    # The working directory is a key of the cache, because it determines the project.
     return _earlier(target, name, pathlib.Path.cwd())
 
 
@@ -188,8 +189,9 @@ def _replaced_by(
 ) -> CodeName | None:
     for old, new in replacements(before, after).items():
         if new == name:
-            # Two functions that have existed side by side are not one.
-            return None if _is_defined(old, revision) and _is_defined(new, revision) else old
+            if _is_defined(old, revision) and _is_defined(new, revision):
+                return None  # two functions that have existed side by side are not one
+            return old
     return None
 
 

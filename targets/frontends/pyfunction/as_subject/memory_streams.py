@@ -79,7 +79,7 @@ class AsyncStream:
 
     def _complete(self, data: bytes, expected: int | None = None) -> bytes:
         if self.stream.has_ended:
-            import asyncio
+            import asyncio  # it is slow to import, and most readers do without it
 
             raise asyncio.IncompleteReadError(data, expected)
         return data

@@ -91,8 +91,10 @@ class Reduction(Generic[T]):
                 if self.accepts(fewer):
                     kept[:] = fewer
                     has_shrunk = True
-            if size > 2 or not has_shrunk:  # two steps often undo each other
-                size = size - 1 if size <= 3 else size // 2
+            if size > 3:
+                size //= 2
+            elif size == 3 or not has_shrunk:  # never skip pairs, which often undo each other
+                size -= 1
 
 
 def replaced(story: Sequence[T], index: int, *steps: T) -> list[T]:

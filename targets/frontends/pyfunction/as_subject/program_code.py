@@ -72,7 +72,9 @@ class ProgramCode(Code):
 def code_of(record: Mapping[str, Any]) -> Code:
     """Return the code that the settings of a subject describe, in Python or in a program."""
     program = settings.in_record(record)
-    return Code(record) if program is None else ProgramCode(record, program)
+    if program is None:
+        return Code(record)
+    return ProgramCode(record, program)
 
 
 def _is_compiled(program: ProgramSettings) -> bool:
@@ -84,8 +86,12 @@ def _interface(
     program: ProgramSettings, interfaces: Sequence[Interface], listed: frozenset[str]
 ) -> Interface:
     """Return the interface to test. Raise ProgramError unless exactly one is meant, and listed."""
-    wanted = [each for each in interfaces if program.operation in ("", each.name)]
-    offered = [each for each in wanted if any(one.name in listed for one in each.operations)]
+    wanted = [interface for interface in interfaces if program.operation in ("", interface.name)]
+    offered = [
+        interface
+        for interface in wanted
+        if any(operation.name in listed for operation in interface.operations)
+    ]
     if not offered:
         needed = " or ".join(each.operations[0].name for each in wanted)
         raise ProgramError(

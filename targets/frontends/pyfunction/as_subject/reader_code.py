@@ -139,24 +139,29 @@ class FedCode(ReaderCode):
         self._shape = shape
         name = self.spelling.qualname
         self._parser = "instance" if name == "parser" else "parser"
-        self._creation = (
-            f"{self._parser} = {name.rpartition('.')[0] if self.spelling.is_method else name}()"
-        )
+        owner = name.rpartition(".")[0] if self.spelling.is_method else name
+        self._creation = f"{self._parser} = {owner}()"
         self._feeding = self.usual.with_bytes[0]
         self._getting = next((call for call in self.usual.made[::-1] if not call.arguments), None)
 
     def _feed(self, chunk: str) -> str:
         call = f"{self._parser}.{self._shape.feed}({chunk})"
-        call = f"asyncio.run({call})" if self._feeding.is_awaited else call
-        return call if self._shape.getter else _listed(call, self._feeding.value)
+        if self._feeding.is_awaited:
+            call = f"asyncio.run({call})"
+        if self._shape.getter:
+            return call
+        return _listed(call, self._feeding.value)
 
     def _get(self) -> str:
         assert self._getting is not None, "the sample has needed the getter"
         if self._shape.getter == "__iter__":
             return f"list({self._parser})"
         call = f"{self._parser}.{self._shape.getter}()"
-        call = f"asyncio.run({call})" if self._getting.is_awaited else call
-        return call if self._shape.is_single else _listed(call, self._getting.value)
+        if self._getting.is_awaited:
+            call = f"asyncio.run({call})"
+        if self._shape.is_single:
+            return call
+        return _listed(call, self._getting.value)
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
@@ -170,8 +175,11 @@ class FedCode(ReaderCode):
             # The bound ends the test of a getter that never runs dry.
             take = [f"values.append({self._get()})"]
             if waiting is None:
-                marker = repr(nothing) if nothing is None or nothing is False else "nothing"
-                start += [f"nothing = {self._get()}"] if marker == "nothing" else []
+                if nothing is None or nothing is False:
+                    marker = repr(nothing)
+                else:  # a sentinel has no literal, so the test asks the new parser for it
+                    marker = "nothing"
+                    start.append(f"nothing = {self._get()}")
                 is_dry = _block(f"if (value := {self._get()}) is {marker}:", "break")
                 take = [is_dry, "values.append(value)"]
             loop = _block("for _ in range(sum(map(len, chunks))):", *take)
@@ -208,7 +216,10 @@ class FunctionCode(ReaderCode):
 
     def call(self, buffer: bytes) -> str:
         """Return one call."""
-        return self._call(literal(bytearray(buffer) if self.is_in_place else buffer))
+        return self._call(self._literal(buffer))
+
+    def _literal(self, buffer: bytes) -> str:
+        return literal(bytearray(buffer) if self.is_in_place else buffer)
 
     def _call(self, buffer: str) -> str:
         offset = self.shape.offset if isinstance(self.shape, Buffered) else ()
@@ -219,7 +230,7 @@ class FunctionCode(ReaderCode):
         shape = self.shape
         start = "values = []"
         if isinstance(shape, Buffered):
-            start = f"values, data = [], {literal(bytearray() if self.is_in_place else b'')}"
+            start = f"values, data = [], {self._literal(b'')}"
             taking = self._unless_waiting(shape.waiting, self._loop(shape))
             reading = _block("for chunk in chunks:", "data += chunk", taking)
         elif shape.split is None:
@@ -280,14 +291,19 @@ class StreamCode(ReaderCode):
         first = given
         if self.spelling.is_method:
             owner, _, method = self.spelling.qualname.rpartition(".")
-            is_for_class = given.function is shape.code.owner
-            arguments = ["stream", "None"][: len(given.arguments)] if is_for_class else []
-            self._preparation = [f"reader = {owner}({', '.join(arguments)})"]
-            self._take = f"reader.{method}({'' if is_for_class else 'stream'})"
-            first = made[1]
+            if given.function is shape.code.owner:
+                arguments = ["stream", "None"][: len(given.arguments)]  # see `readers._taking`
+                self._preparation = [f"reader = {owner}({', '.join(arguments)})"]
+                self._take = f"reader.{method}()"
+            else:
+                self._preparation = [f"reader = {owner}()"]
+                self._take = f"reader.{method}(stream)"
+            first = made[1]  # the call before it has made the instance
         self._result = first.value
-        if first.is_awaited:
-            self._take = f"await {self._take}" if shape.is_async else f"asyncio.run({self._take})"
+        if first.is_awaited and shape.is_async:
+            self._take = f"await {self._take}"
+        elif first.is_awaited:
+            self._take = f"asyncio.run({self._take})"
 
     @property
     def is_iterator(self) -> bool:
@@ -295,18 +311,23 @@ class StreamCode(ReaderCode):
         return isinstance(self._result, Iterator | AsyncIterator)
 
     def _stream(self, chunks: str, joined: str) -> str:
-        return f"stream = Socket({chunks})" if self._is_socket else f"stream = io.BytesIO({joined})"
+        if self._is_socket:
+            return f"stream = Socket({chunks})"
+        return f"stream = io.BytesIO({joined})"
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
-        header = f"def values_of(*chunks{'' if self.is_iterator else ', count'}):"
+        header = "def values_of(*chunks, count):"
         values = f"[{self._take} for _ in range(count)]"
         if self.is_iterator:
-            loop = "async for" if isinstance(self._result, AsyncIterator) else "for"
+            header = "def values_of(*chunks):"
+            is_async = isinstance(self._result, AsyncIterator)
+            loop = "async for" if is_async else "for"
             values = f"[value {loop} value in {self._take}]"
         end = [*self._preparation, f"return {values}"]
         if not self.shape.is_async:
             return _block(header, self._stream("*chunks", 'b"".join(chunks)'), *end)
+        # The chunks arrive one after the other, because a StreamReader joins those that it has.
         return _block(
             f"async {header}",
             "stream, later = asyncio.StreamReader(), asyncio.get_running_loop().call_later",
@@ -320,13 +341,17 @@ class StreamCode(ReaderCode):
 
     def values_from(self, arguments: str, count: int | str) -> str:
         """Return an expression for the first `count` results."""
-        given = filter(None, (arguments, "" if self.is_iterator else f"count={count}"))
+        given = [arguments] if arguments else []
+        if not self.is_iterator:
+            given.append(f"count={count}")
         call = f"values_of({', '.join(given)})"
         return f"asyncio.run({call})" if self.shape.is_async else call
 
     def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:
         """Return the calls of a trace. An asyncio stream needs the helper function."""
-        count = trace.count + (not trace.is_satisfied(wanted))
+        count = trace.count
+        if not trace.is_satisfied(wanted):
+            count += 1  # the call that has failed, or that has given no value
         if self.shape.is_async:
             return [self.values(chunks, count)]
         takes = [_listed(self._take, self._result)] * (1 if self.is_iterator else count)

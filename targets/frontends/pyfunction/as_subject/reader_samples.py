@@ -51,7 +51,8 @@ def setting_of(spelling: Spelling, *statements: str) -> Setting:
 
 def call_of(shape: str, spelling: Spelling, sample: Sample) -> SampleCall | None:
     """Return the call for a shape, unless its name leaves the call open."""
-    stream, (way, _, results) = sample.first + sample.second, shape.partition(" -> ")
+    stream = sample.first + sample.second
+    way, _, results = shape.partition(" -> ")
     if way == "read(stream)" and not spelling.is_method:
         setting = setting_of(spelling, f"stream = io.BytesIO({literal(stream)})")
         return SampleCall(setting, f"[{spelling.call('stream')} for _ in range(2)]", 2)
@@ -60,11 +61,15 @@ def call_of(shape: str, spelling: Spelling, sample: Sample) -> SampleCall | None
     if not way.startswith("parse("):
         return None
     given = {"parse(message)": sample.first, "parse(bytearray)": bytearray(stream)}
-    call = spelling.call(literal(given.get(way, stream)), *["0"] * ("offset" in way))
-    used = len(stream if "values" in results else sample.first)
+    arguments = [literal(given.get(way, stream))]
+    if "offset" in way:
+        arguments.append("0")
+    reads_both = "values" in results
+    used = len(stream if reads_both else sample.first)
     progress = {"count": used, "rest": stream[used:]}
     conditions = [f"{literal(progress[name])} in found" for name in progress if name in results]
-    return SampleCall(setting_of(spelling), call, 2 if "values" in results else 1, conditions)
+    messages = 2 if reads_both else 1
+    return SampleCall(setting_of(spelling), spelling.call(*arguments), messages, conditions)
 
 
 def _fed(way: str, spelling: Spelling, stream: bytes, *, is_single: bool) -> SampleCall | None:
@@ -79,7 +84,7 @@ def _fed(way: str, spelling: Spelling, stream: bytes, *, is_single: bool) -> Sam
         return SampleCall(setting_of(spelling, creation), spelling.awaited(feeding), 2)
     if spelling.is_awaited:  # either of the two methods may be the coroutine function
         return None
-    call = (
-        f"[parser.{getter[1]}() for _ in range(2)]" if is_single else f"list(parser.{getter[1]}())"
-    )
+    call = f"list(parser.{getter[1]}())"
+    if is_single:
+        call = f"[parser.{getter[1]}() for _ in range(2)]"
     return SampleCall(setting_of(spelling, creation, feeding), call, 2)

@@ -69,7 +69,8 @@ class ReaderScripts:
         steps = self.code.session(chunks, trace, wanted)
         if 0 < len(steps) <= MOST_STEPS:
             return steps
-        return [self.code.values(chunks, max(wanted, trace.count + trace.has_failed))]
+        reads = trace.count + 1 if trace.has_failed else trace.count
+        return [self.code.values(chunks, max(wanted, reads))]
 
     def asserting(
         self,
@@ -88,7 +89,8 @@ class ReaderScripts:
         if is_about_first and len(chunks) == 1 and (shape := self._pair_shape()):
             assert isinstance(self.code, FunctionCode), "only a function returns a pair"
             call = self.code.call(chunks[0])
-            results = {"values": f"[{call}[{1 - shape.index}]]"}
+            value_index = 1 - shape.index  # the other part of the pair is the progress
+            results = {"values": f"[{call}[{value_index}]]"}
             return self._of_call(call, results, assertion, may_reject)
         return self._script(chunks, count, {"values": values}, assertion, may_reject)
 
@@ -101,7 +103,7 @@ class ReaderScripts:
         assert isinstance(self.code, FunctionCode), "only a function returns a pair"
         call = self.code.call(buffer[0])
         assertion = f"0 <= used <= {len(buffer[0])}"
-        return self._of_call(call, {"used": f"{call}[{shape.index}]"}, assertion, True)
+        return self._of_call(call, {"used": f"{call}[{shape.index}]"}, assertion, may_reject=True)
 
     def returning(
         self,
@@ -119,13 +121,18 @@ class ReaderScripts:
         """
         if used is not None and len(chunks) == 1 and (shape := self._pair_shape()):
             assert isinstance(self.code, FunctionCode), "only a function returns a pair"
-            is_count = shape.progress is Progress.COUNT
-            name, progress = ("used", used) if is_count else ("rest", chunks[0][used:])
+            if shape.progress is Progress.COUNT:
+                name = "used"
+                progress = literal(used)
+            else:
+                name = "rest"
+                progress = literal(chunks[0][used:])
             names = ["value"]
             seen = [f"{view}(value)" if view else "value"]
             owed = [expected[0]]
-            for row, item in ((names, name), (seen, name), (owed, literal(progress))):
-                row.insert(shape.index, item)
+            names.insert(shape.index, name)
+            seen.insert(shape.index, name)
+            owed.insert(shape.index, progress)
             call = self.code.call(chunks[0])
             pair = f"({', '.join(owed)})"
             if not (view or may_reject):
@@ -159,10 +166,13 @@ class ReaderScripts:
                 if may_reject:
                     return self._of_call(call, {"result": call}, "result is None", may_reject)
                 return self._of_call(call, {}, f"{call} is None", may_reject)
-        assertion = f"len(values) {'<=' if may_reject else '=='} {after}"
-        return self.asserting(
-            chunks, assertion if after else "values == []", after, may_reject=may_reject
-        )
+        if not after:
+            assertion = "values == []"
+        elif may_reject:
+            assertion = f"len(values) <= {after}"
+        else:
+            assertion = f"len(values) == {after}"
+        return self.asserting(chunks, assertion, after, may_reject=may_reject)
 
     def rejecting(self, chunks: Sequence[bytes]) -> Script:
         """Return the script for chunks that must cause an error, instead of a wait for more."""

@@ -76,6 +76,7 @@ class Reader:
 def fitting(sampler: Sampler, sample: Sample) -> Iterator[tuple[str, Reader]]:
     """Yield the name and the reader of each shape in which the code reads the sample."""
     stream = sample.first + sample.second
+    # On first contact, the first shape that fits is chosen. `_whole` can be checked least.
     for shape in (_fed, _with_progress, _streamed, _whole):
         for reader in shape(sampler, sample):
             values: list[object] = []
@@ -204,14 +205,18 @@ class Fed:
 
 def _instance(code: Code) -> Any:
     function: Any = code.bound()
-    return function.__self__ if code.is_method else code.call(function, may_reject=False)
+    if code.is_method:
+        return function.__self__
+    return code.call(function, may_reject=False)
 
 
 def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
     """Yield readers for an object with `feed`, which returns the values or has a method for it."""
     code = sampler.code
     instance = sampler.attempt(functools.partial(_instance, code))
-    feed = code.name.qualname.rpartition(".")[2] if code.is_method else "feed"
+    feed = "feed"
+    if code.is_method:
+        _, _, feed = code.name.qualname.rpartition(".")
     if not callable(getattr(instance, feed, None)):
         return
     yield Reader("feed(bytes) -> values", Fed(code, feed), resumes=True)
@@ -281,15 +286,19 @@ class Buffered:
 
     def call_with(self, buffer: bytes) -> object:
         """Call the function once, with the type of buffer that it takes."""
-        given = bytearray(buffer) if self.progress is Progress.IN_PLACE else buffer
-        return self.code(given, *self.offset)
+        if self.progress is Progress.IN_PLACE:
+            return self.code(bytearray(buffer), *self.offset)
+        return self.code(buffer, *self.offset)
 
     def _next(self, buffer: bytes) -> tuple[int, object]:
         """Return the number of bytes that one call has used, and its value."""
-        given = bytearray(buffer) if self.progress is Progress.IN_PLACE else buffer
+        is_in_place = self.progress is Progress.IN_PLACE
+        given = bytearray(buffer) if is_in_place else buffer
         result = _unless_waiting(self.waiting, functools.partial(self.code, given, *self.offset))
-        if self.progress is Progress.IN_PLACE:
-            return (0, None) if result is _END else (len(buffer) - len(given), result)
+        if result is _END and is_in_place:
+            return 0, None
+        if is_in_place:
+            return len(buffer) - len(given), result
         fields = parts(result)
         if len(fields) != self.size:
             return 0, None
@@ -297,8 +306,9 @@ class Buffered:
         value = fields[0] if len(fields) == 1 else tuple(fields)
         if self.progress is Progress.REST and isinstance(progress, bytes | bytearray | memoryview):
             return len(buffer) - len(progress), value
-        # Some parsers return a count of -1 or None for an incomplete message.
-        return (progress, value) if isinstance(progress, int) and progress != -1 else (0, None)
+        if not isinstance(progress, int) or progress == -1:
+            return 0, None  # some parsers return a count of None or -1 for an incomplete message
+        return progress, value
 
 
 def _with_progress(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
@@ -323,7 +333,8 @@ def _with_progress(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
     waiting = _waiting(lambda data: code(bytearray(data)), sample)
     for returns_all in (False, True):
         name = f"parse(bytearray) -> {'values' if returns_all else 'value'}"
-        yield Reader(name, Buffered(code, Progress.IN_PLACE, 0, 0, returns_all, waiting))
+        shape = Buffered(code, Progress.IN_PLACE, returns_all=returns_all, waiting=waiting)
+        yield Reader(name, shape)
 
 
 def _with_offset(code: Code, offset: tuple[int, ...], buffer: bytes) -> object:
@@ -345,6 +356,7 @@ class Streamed:
         given = AsyncStream(stream) if self.is_async else stream
         try:
             take = _taking(self.code, given)
+            # The bound stops a reader that returns values without reading.
             for _ in range(len(stream.getvalue()) + 1):
                 value = take()
                 if isinstance(value, Iterator | AsyncIterator):
@@ -354,7 +366,7 @@ class Streamed:
                     return
                 values.append(value)
         except (RejectionError, EOFError):
-            if not stream.has_ended:
+            if not stream.has_ended:  # at the end, an error only reports an incomplete message
                 raise
 
 

@@ -64,7 +64,8 @@ def _script(code: Code, broken: BrokenSampleError) -> scripts.Script | None:
         return None
     *earlier, call = written[-1].code
     imports = [line for line in earlier if line.startswith(("import ", "from "))]
-    setting = scripts.Setting(imports, _statements([one for one in earlier if one not in imports]))
+    others = [line for line in earlier if line not in imports]
+    setting = scripts.Setting(imports, _statements(others))
     last = broken.calls[-1]
     if last.ending is not Ending.RESULT:
         return setting.script([call], [call])

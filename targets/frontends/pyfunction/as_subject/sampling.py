@@ -27,6 +27,7 @@ from fuzzfarm.targets.toolkit.results import RejectionError
 T = TypeVar("T")
 Settings = Mapping[str, Any]
 SHOWN_CALLS: Final = 4
+SHOWN_CHARACTERS: Final = 120
 SAMPLE_CPU_S: Final = 2.0
 """The CPU time that a call on a sample may always take. It is stopped within twice that."""
 
@@ -43,9 +44,11 @@ class _Attempt(NamedTuple):
     def __str__(self) -> str:
         if not self.description and self.calls:
             return ", and ".join(map(str, self.calls[-SHOWN_CALLS:]))
-        outcome = self.outcome.error if isinstance(self.outcome, RejectionError) else self.outcome
+        outcome = self.outcome
+        if isinstance(outcome, RejectionError):
+            outcome = outcome.error
         verb = "returns" if self.has_returned else "raises"
-        return f"{self.description or 'a sample'} {verb} {shown(outcome)[:120]}"
+        return f"{self.description or 'a sample'} {verb} {shown(outcome)[:SHOWN_CHARACTERS]}"
 
 
 class MisfitError(Exception):
@@ -83,9 +86,11 @@ class Sampler:
             try:
                 result = action()
             except Exception as error:  # a wrong shape can fail in any way
-                self._attempts.append(_Attempt(shape, description, [*made], error, False))
+                self._attempts.append(
+                    _Attempt(shape, description, [*made], error, has_returned=False)
+                )
                 return error
-        self._attempts.append(_Attempt(shape, description, [*made], result, True))
+        self._attempts.append(_Attempt(shape, description, [*made], result, has_returned=True))
         return result
 
     def sample(self, *arguments: object, shape: str = "") -> Any:
@@ -130,13 +135,16 @@ class Sampler:
             f"the code has lost the trait {trait}", advice, evidence or self._closest()
         )
         broken.trait = str(trait)
-        raise broken if evidence else self._with_closest_calls(broken)
+        if evidence:
+            raise broken
+        raise self._with_closest_calls(broken)
 
     def verdict_on(self, misfit: MisfitError, target: str, shapes: Sequence[str]) -> Exception:
         """Return the crash or the usage error for code that fits no shape."""
         self._shape = self._owed.shape
         reason = str(misfit)
-        if not reason and (accident := self._accident()) is not None:
+        accident = None if reason else self._accident()
+        if accident is not None:
             return accident
         cause = reason or self._closest()
         if self._owed.shape:
@@ -195,6 +203,7 @@ class Sampler:
                 continue
             if not isinstance(error, Exception) or isinstance(error, RejectionError):
                 continue
+            # A wrong argument explains neither a NameError nor an error in the contract's shape.
             if (owed or isinstance(error, NameError)) and accidents.is_inside(self.code, error):
                 return self._as_crash(attempt, error)
             # An operation that has answered another kind of argument was not meant for this one.
@@ -254,6 +263,7 @@ def _learned(
 def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
     """Import the code. An error in a module that has worked before is a crash."""
     owed = Contract.of(settings)
+    # A crash in the import needs a contract too, and no sample has announced one yet.
     contracts.announce(Contract(owed.shape, owed.provides))
     try:
         return load(settings)
@@ -271,7 +281,10 @@ class _Hang(BaseException):
 
 @contextlib.contextmanager
 def _stopping_hangs(sampler: Sampler) -> Iterator[None]:
-    """Stop a call that is running at two ticks of a CPU timer in a row."""
+    """Stop a call that is running at two ticks of a CPU timer in a row.
+
+    The limit thus applies to each call and not to all samples, and a busy machine cannot reach it.
+    """
     previous: types.FrameType | None = None
 
     def tick(_signal: int, frame: types.FrameType | None) -> None:

@@ -52,7 +52,9 @@ class Spelling:
         """The import statements that the calls may need."""
         name, alias = (text.partition(".")[0] for text in (self.defined_as, self.qualname))
         statement = f"from {self.module} import {name}"
-        return "import asyncio", statement if alias == name else f"{statement} as {alias}"
+        if alias != name:
+            statement += f" as {alias}"
+        return "import asyncio", statement
 
     def bound(self, *for_instance: str) -> str:
         """Return the callable. A method gets a new instance, which is made from the arguments."""

@@ -53,28 +53,32 @@ class FakeClock:
     @property
     def places(self) -> list[Place]:
         """The places to patch. freezegun replaces all but the attributes of classes."""
-        return [it for it in self.use.places if not self.use.reads_dates or "." in it.attribute]
+        if not self.use.reads_dates:
+            return [*self.use.places]
+        return [place for place in self.use.places if "." in place.attribute]
 
     @property
     def arguments(self) -> list[str]:
         """The keyword arguments that pass the clock to the constructor."""
-        return [f"{name}={self.reader(it)}" for name, it in self.use.parameters.items()]
+        return [f"{name}={self.reader(clock)}" for name, clock in self.use.parameters.items()]
 
     def reader(self, function: str) -> str:
         """Return the replacement for a function of the module `time`."""
-        seconds = self.wall if function.removesuffix("_ns") == "time" else self.monotonic
-        if function.endswith("_ns"):
-            seconds = f"int({f'({seconds})' if ' ' in seconds else seconds} * 10**9)"
-        return f"lambda: {seconds}"
+        seconds = self.wall if function in ("time", "time_ns") else self.monotonic
+        if not function.endswith("_ns"):
+            return f"lambda: {seconds}"
+        if " " in seconds:
+            seconds = f"({seconds})"
+        return f"lambda: int({seconds} * 10**9)"
 
     def patches(self) -> list[tuple[str, str]]:
         """Return the dotted name of each place, with its replacement."""
         found = []
         for module, attribute, function in self.places:
             reader = self.reader(function)
-            found.append(
-                (f"{module}.{attribute}", f"staticmethod({reader})" if "." in attribute else reader)
-            )
+            if "." in attribute:  # a lambda in a class would receive `self`
+                reader = f"staticmethod({reader})"
+            found.append((f"{module}.{attribute}", reader))
         return [*found, *self.more]
 
 
@@ -120,8 +124,10 @@ class Story:
 
     @property
     def _freezing(self) -> str:
-        more = ", real_asyncio=True" if self.is_asynchronous and not self.has_virtual_loop else ""
-        return f'freeze_time("{self.clock.date}"{more})'
+        if self.is_asynchronous and not self.has_virtual_loop:
+            # With a frozen monotonic clock, the timers of a real event loop would never be due.
+            return f'freeze_time("{self.clock.date}", real_asyncio=True)'
+        return f'freeze_time("{self.clock.date}")'
 
     def _session(self) -> list[Step]:
         before = [*self.variables, *(f"{name} = {new}" for name, new in self.clock.patches())]
@@ -130,7 +136,9 @@ class Story:
         earlier = [*self.opening, *self.steps]
         if not self.is_asynchronous:
             return [*map(Step, before), *earlier, self.last]
-        ending = f"return {self.last.code}" if is_expression(self.last.code) else self.last.code
+        ending = self.last.code
+        if is_expression(ending):
+            ending = f"return {ending}"
         steps = _coroutine([*before, *(step.code for step in earlier), ending])
         if not self.has_virtual_loop:
             return [Step(steps), Step("asyncio.run(steps())", self.last.outcome)]
@@ -186,12 +194,16 @@ def earlier_step(code: str, call: Call | None) -> Step:
 def surviving(call: str, error: BaseException, *, may_reject: bool) -> Script:
     """Return the script for one call that raises `error`, with that as its outcome."""
     script = scripts.raising(scripts.Setting(()), call, error, may_reject=may_reject)
-    return script if script.is_recorded else scripts.recorded(script, of_exception(error))
+    if script.is_recorded:
+        return script
+    return scripts.recorded(script, of_exception(error))
 
 
 def instead_of(error: BaseException) -> str:
     """Return the right outcome, in words, of a valid call that raises `error` or hangs."""
-    return "no exception, as the call is valid" if isinstance(error, Exception) else "an answer"
+    if isinstance(error, Exception):
+        return "no exception, as the call is valid"
+    return "an answer"
 
 
 def raising_line(error: object, modules: Sequence[str]) -> SourceLine | None:

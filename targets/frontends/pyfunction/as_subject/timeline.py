@@ -161,11 +161,13 @@ class Timeline:
 
     def visiting(self) -> contextlib.AbstractContextManager[None]:
         """Return a context in which another thread than the test's may call the subject."""
-        return contextlib.nullcontext() if self._threads is None else self._threads.visiting()
+        if self._threads is None:
+            return contextlib.nullcontext()
+        return self._threads.visiting()
 
     def run(self, function: Callable[..., Any], *arguments: object) -> Any:
         """Call a function, inside the event loop if there is one, and return its awaited result."""
-        if self._threads is None:
+        if self._threads is None:  # the usual case saves the cost of a context manager
             return self._run(function, arguments)
         with self._calling():
             return self._run(function, arguments)
@@ -209,7 +211,10 @@ class _ThreadClock:
 
 @functools.cache
 def _scratch(_process: int) -> pathlib.Path:
-    """Return the folder for this process's subjects. It is removed even after a kill."""
+    """Return the folder for this process's subjects. It is removed even after a kill.
+
+    The process ID is the key of the cache, so that a fork gets a folder of its own.
+    """
     return own_folder("fuzzfarm-subject-", in_memory=True)
 
 

@@ -55,15 +55,22 @@ class _Script:
         self.lines += [line for line in lines if line not in self.lines]
 
 
+class _Variable(NamedTuple):
+    """An object that a script has made, and that later calls use."""
+
+    name: str
+    script: _Script
+
+
 def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
     """Yield the calls of one test case, as far as they can be written."""
     # Stepping through a list that the code has returned runs none of that code.
     own = [call for call in made if not _is_plain_iteration(call)]
     used = {id(thing) for call in own for thing in _objects_of(call)}
-    variables: dict[int, tuple[str, _Script]] = {}
+    variables: dict[int, _Variable] = {}
     for call in own:
-        known = (variables[id(one)][1] for one in _objects_of(call) if id(one) in variables)
-        script = next(known, None) or _Script()
+        known = [variables[key] for key in map(id, _objects_of(call)) if key in variables]
+        script = known[0].script if known else _Script()
         try:
             expression = _Writer(code, script, variables).expression(call)
         except _UnwritableError:
@@ -72,10 +79,10 @@ def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
             continue
         if call.ending is Ending.RESULT and id(call.value) in used:
             name = "instance" if inspect.isclass(call.function) else "values"
-            variables[id(call.value)] = name, script
+            variables[id(call.value)] = _Variable(name, script)
             script.lines.append(f"{name} = {expression}")
             continue
-        if script.root:
+        if script.root:  # the folder has another path in each process
             expression = f"str({expression}).replace(str(root), {_ROOT!r})"
         lines = sorted(script.lines, key=lambda line: not line.startswith(("import ", "from ")))
         outcome = _outcome(code, call, script.root)
@@ -99,12 +106,13 @@ def _objects_of(call: Call) -> list[object]:
     """Return the receiver and the arguments of a call that have an identity."""
     things = (getattr(call.function, "__self__", None), *call.arguments)
     plain = (type(None), int, str, bytes, bytearray, pathlib.PurePath)
-    return [one for one in things if not isinstance(one, plain) and type(one) is not object]
+    return [thing for thing in things if not isinstance(thing, plain) and type(thing) is not object]
 
 
 def _outcome(code: Code, call: Call, root: str) -> ProgramOutcome:
     if call.ending is not Ending.RESULT:
-        status = outcomes.REJECTED if call.ending is Ending.REJECTION else outcomes.FAILED
+        is_rejected = call.ending is Ending.REJECTION
+        status = outcomes.REJECTED if is_rejected else outcomes.FAILED
         assert isinstance(call.value, Exception), "a call that does not return raises"
         message = outcomes.message_of(call.value)
         names = [kind.__name__ for kind in type(call.value).__mro__]
@@ -123,11 +131,11 @@ class _Writer:
 
     code: Code
     script: _Script
-    variables: dict[int, tuple[str, _Script]]
+    variables: dict[int, _Variable]
 
     def expression(self, call: Call) -> str:
         given = (*call.arguments, *call.keywords.values())
-        self.script.root = next((str(one) for one in given if _is_site(one)), self.script.root)
+        self.script.root = next(map(str, filter(_is_site, given)), self.script.root)
         if self.script.root:
             setup = "root = pathlib.Path(tempfile.mkdtemp()).resolve()"
             self.script.add_once("import pathlib", "import tempfile", setup)
@@ -142,7 +150,7 @@ class _Writer:
     def _callable(self, call: Call) -> str:
         receiver = getattr(call.function, "__self__", None)
         if id(receiver) in self.variables:
-            return f"{self.variables[id(receiver)][0]}.{call.operation}"
+            return f"{self.variables[id(receiver)].name}.{call.operation}"
         if call.function in _ITERATION:
             return call.operation
         name = self.code.name
@@ -156,7 +164,7 @@ class _Writer:
 
     def _value(self, value: Any) -> str:
         if id(value) in self.variables:
-            return self.variables[id(value)][0]
+            return self.variables[id(value)].name
         if value is None or isinstance(value, int | float):
             return repr(value)
         if type(value) is list:
@@ -175,7 +183,7 @@ class _Writer:
         if not hasattr(value, "getvalue"):
             raise _UnwritableError
         self._open_stream(value)
-        self.variables[id(value)] = "stream", self.script
+        self.variables[id(value)] = _Variable("stream", self.script)
         return "stream"
 
     def _literal(self, value: str | bytes | bytearray) -> str:

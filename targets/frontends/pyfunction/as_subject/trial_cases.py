@@ -60,14 +60,20 @@ def run_inputs(
     functions = [load(check.check) for check in checks]
     for data in inputs:
         for function in functions:
-            failure = None
-            with rules.watching() as use, calls.recording() as made, limit():
-                try:
-                    function(data, subject)
-                except Exception as error:  # any failure is the outcome of the case
-                    failure = error
-            if not receive(TriedCase(use, made, failure)):
+            if not receive(_tried(function, data, subject, limit)):
                 return
+
+
+def _tried(
+    check: Callable[[Any, object], object], value: object, subject: object, limit: TimeLimit
+) -> TriedCase:
+    failure = None
+    with rules.watching() as use, calls.recording() as made, limit():
+        try:
+            check(value, subject)
+        except Exception as error:  # any failure is the outcome of the case
+            failure = error
+    return TriedCase(use, made, failure)
 
 
 class _Leave(BaseException):
@@ -84,13 +90,7 @@ def run_property(check: Property, subject: object, limit: TimeLimit, receive: Re
     function = load(check.check)
 
     def test(value: object) -> None:
-        failure = None
-        with rules.watching() as use, calls.recording() as made, limit():
-            try:
-                function(value, subject)
-            except Exception as error:  # any failure is the outcome of the case
-                failure = error
-        if not receive(TriedCase(use, made, failure)):
+        if not receive(_tried(function, value, subject, limit)):
             raise _Leave(goes_on=False)
 
     given: Any = hypothesis.given(load(check.strategy)())
@@ -143,6 +143,7 @@ def run_machine(
         kind = type(kind.__name__, (kind,), {**others, "is_trial": True})
 
     def make() -> Any:
+        # Hypothesis has no hook for a machine's test case, so `teardown` closes these contexts.
         use = case.enter_context(rules.watching())
         made = case.enter_context(calls.recording())
         case.enter_context(limit())
@@ -160,6 +161,7 @@ def run_machine(
             if is_abandoned or not isinstance(error, Exception | None):
                 return
             goes_on = receive(TriedCase(use, made, error))
+            # After a failure, the next seed goes on, because Hypothesis would stop generating.
             if error is not None or not goes_on:
                 raise _Leave(goes_on=goes_on)
 

@@ -46,8 +46,12 @@ def source_of(wanted: object, value: object, source: str, depth: int = MOST_DEPT
     """
     if type(value) is type(wanted):
         return source if value == wanted else ""
-    if not depth:
+    if not depth or isinstance(value, BaseException):
         return ""
     inside = zip(parts(value), part_sources(value, source), strict=False)
-    places = (source_of(wanted, part, one, depth - 1) for part, one in inside if source in one)
-    return "" if isinstance(value, BaseException) else next(filter(None, places), "")
+    for part, part_source in inside:
+        if source not in part_source:  # the key of a mapping is written as a literal
+            continue
+        if place := source_of(wanted, part, part_source, depth - 1):
+            return place
+    return ""

@@ -58,7 +58,8 @@ class OtherVersion:
         )
         assert self._child.stdin is not None, "it is a pipe"
         assert self._child.stdout is not None, "it is a pipe"
-        self._requests, self._replies = self._child.stdin.fileno(), self._child.stdout.fileno()
+        self._requests = self._child.stdin.fileno()
+        self._replies = self._child.stdout.fileno()
         self._limit_s = START_S
         self._import_s = 0.0
         """The further time for each answer of a child that may have to import the code again."""
@@ -84,10 +85,14 @@ class OtherVersion:
             raise MissingError("its process has stopped answering")
         kind, content = message
         if kind == _GREETING:
-            self._import_s = 0.0 if content else START_S
+            can_fork = content
+            self._import_s = 0.0 if can_fork else START_S
             return None
         if kind == _REFUSAL:
-            raise (MissingError if content[1] == MissingError.exit_code else FarmError)(content[0])
+            reason, exit_code = content
+            if exit_code == MissingError.exit_code:
+                raise MissingError(reason)
+            raise FarmError(reason)
         return Ended(content) if kind == _END else content
 
     def close(self) -> None:
@@ -170,7 +175,8 @@ def _report_end(replies: int, code: int) -> bool:
     if code in (_CLOSED, _BROKEN):
         return False
     if code != _DONE:
-        _send(replies, (_END, signal.Signals(-code).name if code < 0 else f"exit code {code}"))
+        cause = signal.Signals(-code).name if code < 0 else f"exit code {code}"
+        _send(replies, (_END, cause))
     return True
 
 

@@ -253,9 +253,9 @@ class Api:
             if name.startswith("_"):
                 continue
             if callable(thing):
-                if self.is_own(thing) and (
-                    offers_imports or _attribute_of(thing, "__module__") == home
-                ):
+                if not self.is_own(thing):
+                    continue
+                if offers_imports or _attribute_of(thing, "__module__") == home:
                     yield name
             elif offers_imports and name.isupper() and name != "TYPE_CHECKING" and len(name) > 1:
                 yield name
@@ -308,7 +308,8 @@ class Api:
 def _exported_bases_first(offer: Member) -> tuple[bool, int]:
     """Return the sort key that decides for which class an inherited method is listed."""
     is_class = issubclass(type(offer.function), type)
-    return not offer.is_exported, len(offer.function.__mro__) if is_class else 0
+    depth = len(offer.function.__mro__) if is_class else 0
+    return not offer.is_exported, depth
 
 
 def _definer(owner: type, attribute: str) -> type:
@@ -380,9 +381,8 @@ def _children(package: types.ModuleType) -> list[str]:
     names.update(
         file.parent.name for folder in folders for file in pathlib.Path(folder).glob("*/*.py")
     )
-    if (
-        folders and _attribute_of(package, "__file__") is None
-    ):  # a namespace may hold further namespaces
+    # A namespace may hold further namespaces.
+    if folders and _attribute_of(package, "__file__") is None:
         inner = (path for folder in folders for path in pathlib.Path(folder).glob("*/"))
         names.update(path.name for path in inner if any(path.rglob("__init__.py")))
     return sorted(name for name in names if name.isidentifier() and not name.startswith("_"))

@@ -129,7 +129,7 @@ class Observer:
     def outcome(self, error: BaseException | None, cpu_s: float) -> ProgramOutcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
         runner = self._runner
-        cause = error or self._runner.error
+        cause = error or runner.error
         index = min(len(runner.results), len(runner.steps) - 1)
         if not isinstance(error, Exception | SystemExit | None):
             return ProgramOutcome(STOPPED, index, cpu_s=cpu_s)

@@ -176,7 +176,7 @@ class Calls:
     def _add_caveats(self, program: Program) -> None:
         """Record what keeps a replay that has just passed from showing a fix."""
         runner = self.runner
-        step = self.runner.current()
+        step = runner.current()
         if program.prop and properties.label(program.prop) in self.settings.false_properties:
             caveats.add(caveats.Kind.FALSE_PROPERTY, properties.label(program.prop))
         if step is None:

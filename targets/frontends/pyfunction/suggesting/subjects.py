@@ -189,7 +189,9 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
         arguments = []
         required = 0
         if function is not None:
-            arguments = [*function.args.posonlyargs, *function.args.args][function is not node :]
+            arguments = [*function.args.posonlyargs, *function.args.args]
+            if function is not node:
+                arguments = arguments[1:]  # without `self`
             required = len(arguments) - len(function.args.defaults)
         words = (getattr(it, "id", "") or getattr(it, "attr", "") for it in nodes)
         own_words = (name, *(it.arg for it in arguments), ast.get_docstring(node) or "")

@@ -20,7 +20,7 @@ def check(contest: Contest, plan: Plan) -> None:
     race = oracle.race_in(contest, plan)
     if race is None:
         return
-    if notes.is_recording():
+    if notes.is_recording():  # reducing takes many runs, which only a report needs
         race = oracle.reduced(race)
     course = [*_course(race)]
     for operation in race.plan.before:
@@ -31,11 +31,12 @@ def check(contest: Contest, plan: Plan) -> None:
         if not race.played.course.stuck:
             outcome = shown_outcome(race.played.outcomes[position])
             stories.add("the end", f"{_spelled(race, operation)} {outcome}")
-    rule = oracle.NO_DEADLOCK if race.played.course.stuck else oracle.SERIALIZABLE
     violation = Violation(
         f"concurrent: {summary(race)}", "; ".join(course), key=race.key, facts=race
     )
-    raise rule.broken(violation)
+    if race.played.course.stuck:
+        raise oracle.NO_DEADLOCK.broken(violation)
+    raise oracle.SERIALIZABLE.broken(violation)
 
 
 def summary(race: Race) -> str:
@@ -71,9 +72,13 @@ def _course(race: Race) -> Iterator[str]:
 def _spelled(race: Race, operation: Operation) -> str:
     if operation.name == WAIT:
         return f"wait {operation.arguments[0]:g} s"
-    return "close and reopen" if operation.name == REOPEN else race.contest.spelled(operation)
+    if operation.name == REOPEN:
+        return "close and reopen"
+    return race.contest.spelled(operation)
 
 
 def _place(pause: Pause) -> str:
     line = pause.line
-    return f" at {pathlib.PurePath(line.file).name}:{line.line}" if line else ""
+    if line is None:
+        return ""
+    return f" at {pathlib.PurePath(line.file).name}:{line.line}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import itertools
 from collections.abc import Callable, Sequence
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check, playing, snippets
@@ -27,6 +27,8 @@ from fuzzfarm.targets.toolkit.source_lines import SourceLine
 _STEPS_PER_POINT: Final = 3
 _SPARE_STEPS: Final = 30
 """The test counts steps in its own way, and a fix may add some."""
+_RACING: Final = 2
+"""The number of calls that race in a script. They come first among the outcomes."""
 
 
 class Scripting(Protocol):
@@ -52,10 +54,13 @@ def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None])
     plan = race.plan
     spelled = race.contest.spelled
     calls = plan.concurrent_and_after
-    method = spelled(race.interrupted).partition("(")[0] if race.interrupted else ""
+    method = ""
+    if race.interrupted:
+        method = spelled(race.interrupted).partition("(")[0]
     script = None
     is_short = len(plan.first) == len(plan.second) == 1 and len(race.played.course.switches) <= 1
-    if is_short and (shown := _as_scripted(race)) is not None:
+    shown = _as_scripted(race) if is_short else None
+    if shown is not None:
         race = shown
         scripting = scripting_for((*plan.before, *calls))
         script = None if scripting is None else _Writer(race, scripting).script()
@@ -72,10 +77,13 @@ def _as_scripted(race: Race) -> Race | None:
     """Return the race as a script shows it, or None if no script can."""
     course = race.played.course
     if not race.contest.is_asynchronous:
-        return race if course.switches and course.switches[0].spot else None
+        # A script's trace function can stop only at the first visit of a place.
+        has_spot = bool(course.switches) and course.switches[0].spot is not None
+        return race if has_spot else None
     # A script only gathers the tasks, which usually switch at the same place by themselves.
     played = playing.freely(race.contest, race.plan)
-    if bool(course.stuck) == bool(played.outcomes) or played.outcomes in race.allowed:
+    is_stuck = not played.outcomes
+    if is_stuck != bool(course.stuck) or played.outcomes in race.allowed:
         return None
     played.course = course
     return dataclasses.replace(race, played=played)
@@ -116,6 +124,15 @@ def _word(outcome: object) -> str:
     return "a result" if outcome is UNCOMPARED else repr(outcome)
 
 
+class _Callers(NamedTuple):
+    """The source code of the two racing calls."""
+
+    statements: list[str]
+    """The statements that both calls need."""
+    expressions: list[str]
+    """A function or an awaitable for each call."""
+
+
 class _Writer:
     """The writer of a race between two calls."""
 
@@ -130,7 +147,7 @@ class _Writer:
             for operation, result in zip(race.plan.before, race.played.earlier, strict=True)
             for step in self._steps(scripting.lines(operation), result, is_suppressed=True)
         ]
-        last = max([*self._positions, 1])
+        last = max([*self._positions, _RACING - 1])
         self._operations = race.plan.concurrent_and_after[: last + 1]
         self._lines = [scripting.lines(operation) for operation in self._operations]
 
@@ -143,17 +160,18 @@ class _Writer:
         test = self._scripting.script(self._earlier, last, self._check(), line)
         if session is None or test is None:
             return None
-        helpers = snippets.for_tasks() if self._is_asynchronous else snippets.for_threads(self._own)
+        if self._is_asynchronous:
+            helpers = snippets.for_tasks()
+            body = test.test
+        else:
+            helpers = snippets.for_threads(self._race.contest.code.modules)
+            body = self._for_each_step(test.test)
         return dataclasses.replace(
             session,
             imports=(*session.imports, *snippets.IMPORTS),
             definitions=(*session.definitions, *helpers),
-            test=test.test if self._is_asynchronous else self._for_each_step(test.test),
+            test=body,
         )
-
-    @property
-    def _own(self) -> Sequence[str]:
-        return self._race.contest.code.modules
 
     def _steps(
         self, lines: Sequence[str], result: object, *, is_suppressed: bool = False
@@ -171,8 +189,7 @@ class _Writer:
             last = Step(call, of_value(result) if is_shown else "")
         return [*map(Step, before), last]
 
-    def _callers(self) -> tuple[list[str], list[str]]:
-        """Return the statements that both calls need, and a function or an awaitable for each."""
+    def _callers(self) -> _Callers:
         statements = []
         callers = []
         for name, (*before, call) in zip(("first", "second"), self._lines, strict=False):
@@ -182,17 +199,18 @@ class _Writer:
             elif is_expression(call) and not self._is_asynchronous:
                 callers.append(f"lambda: {call}")
             else:
-                head = f"{'async ' * self._is_asynchronous}def {name}():"
-                statements.append(f"{head}\n    {'return ' * is_expression(call)}{call}")
+                keyword = "async def" if self._is_asynchronous else "def"
+                body = f"return {call}" if is_expression(call) else call
+                statements.append(f"{keyword} {name}():\n    {body}")
                 callers.append(f"{name}()" if self._is_asynchronous else name)
-        return statements, callers
+        return _Callers(statements, callers)
 
     def _gathering(self, outcomes: Sequence[Outcomes]) -> str:
         """Return the call of both tasks. One that raises in any of `outcomes` returns the name."""
-        tasks = [
-            f"outcome({task})" if any(isinstance(it[position], Raised) for it in outcomes) else task
-            for position, task in enumerate(self._callers()[1])
-        ]
+        tasks = []
+        for position, task in enumerate(self._callers().expressions):
+            may_raise = any(isinstance(order[position], Raised) for order in outcomes)
+            tasks.append(f"outcome({task})" if may_raise else task)
         return f"asyncio.gather({', '.join(tasks)})"
 
     def _session(self) -> list[Step]:
@@ -209,9 +227,9 @@ class _Writer:
         if self._course.stuck:
             return [*steps, Step(self._lines[0][-1], "(no answer)")]
         steps += self._steps(self._lines[0][-1:], results[0])
-        if len(self._operations) > 2 or 1 in self._positions:
+        if len(self._operations) > _RACING or 1 in self._positions:
             steps += self._steps([snippets.SECOND_RESULT], results[1])
-        for position, lines in enumerate(self._lines[2:], 2):
+        for position, lines in enumerate(self._lines[_RACING:], _RACING):
             is_silent = position not in self._positions
             steps += self._steps(lines, results[position], is_suppressed=is_silent)
         return steps
@@ -224,8 +242,8 @@ class _Writer:
         if self._race.raised_by in (0, 1):
             return self._steps([gathering], self._race.played.results[self._race.raised_by])
         outcomes = self._race.played.outcomes
-        if len(self._operations) == 2 and UNCOMPARED not in outcomes[:2]:
-            results = of_value([*map(_value, outcomes[:2])])
+        if len(self._operations) == _RACING and UNCOMPARED not in outcomes[:_RACING]:
+            results = of_value([*map(_value, outcomes[:_RACING])])
             return [Step(f"await {self._gathering([outcomes])}", results)]
         shown = [_value(outcomes[position]) for position in self._positions]
         names = ", ".join(f"results[{self._index(position)}]" for position in self._positions)
@@ -234,25 +252,27 @@ class _Writer:
 
     def _index(self, position: int) -> int:
         """Return the place of a call's outcome in the list `results`."""
-        return position if position < 2 else 2 + sum(2 <= at < position for at in self._positions)
+        if position < _RACING:
+            return position
+        # Of the later calls, only those that show the race add their outcomes.
+        return _RACING + sum(_RACING <= earlier < position for earlier in self._positions)
 
     def _collecting(self) -> list[str]:
         """Return the statements that make the calls, and put their outcomes into `results`."""
         if self._is_asynchronous:
             statements = [f"results = await {self._gathering(self._all_outcomes)}"]
         else:
-            statements = [f"results = race({', '.join(self._callers()[1])}, step)"]
-        for position, lines in enumerate(self._lines[2:], 2):
+            statements = [f"results = race({', '.join(self._callers().expressions)}, step)"]
+        for position, lines in enumerate(self._lines[_RACING:], _RACING):
             if self._operations[position].name in (WAIT, REOPEN) or not lines:
                 statements += lines
                 continue
             *before, call = lines
             is_evidence = position in self._positions
-            call = f"results.append({call})" if is_evidence else call
+            if is_evidence:
+                call = f"results.append({call})"
             if any(isinstance(order[position], Raised) for order in self._all_outcomes):
-                handling = "results.append(type(error).__name__)" if is_evidence else "pass"
-                handler = f"except Exception{' as error' * is_evidence}:"
-                call = "\n".join(["try:", *indented([call]), handler, *indented([handling])])
+                call = _catching(call, keeps_error=is_evidence)
             statements += (*before, call)
         return statements
 
@@ -261,7 +281,7 @@ class _Writer:
         return [*self._race.allowed, *filter(None, [self._race.played.outcomes])]
 
     def _check(self) -> list[str]:
-        statements = self._callers()[0]
+        statements = self._callers().statements
         if self._course.stuck and self._is_asynchronous:
             gathering = self._gathering(self._race.allowed)
             return [*statements, f"await asyncio.wait_for({gathering}, {snippets.PATIENCE_S})"]
@@ -280,10 +300,10 @@ class _Writer:
         columns = []
         for position in self._positions:
             term = f"results[{self._index(position)}]"
-            column = [it[position] for it in race.allowed]
+            column = [order[position] for order in race.allowed]
             seen = [order[position] for order in self._all_outcomes]
             if UNCOMPARED in seen:  # only whether it raises an exception can be compared
-                error = next((it for it in seen if isinstance(it, Raised)), None)
+                error = next((outcome for outcome in seen if isinstance(outcome, Raised)), None)
                 term += f" == {literal(_value(error))}"
                 column = [outcome == error for outcome in column]
             terms.append(term)
@@ -297,11 +317,20 @@ class _Writer:
     def _for_each_step(self, body: Sequence[str]) -> list[str]:
         """Return a test that tries every place for the switch, so that an edit cannot hide it."""
         steps = _STEPS_PER_POINT * self._course.points + _SPARE_STEPS
-        has_folder = any("tmp_path" in statement for statement in body)
-        parameters = "step, tmp_path" if has_folder else "step"
-        folder = ", pathlib.Path(tempfile.mkdtemp(dir=tmp_path))" if has_folder else ""
+        parameters = arguments = "step"
+        if any("tmp_path" in statement for statement in body):  # each attempt needs empty files
+            parameters += ", tmp_path"
+            arguments += ", pathlib.Path(tempfile.mkdtemp(dir=tmp_path))"
         attempt = "\n".join([f"def attempt({parameters}):", *indented(body)])
-        return [attempt, "", f"for step in range({steps}):", f"    attempt(step{folder})"]
+        return [attempt, "", f"for step in range({steps}):", f"    attempt({arguments})"]
+
+
+def _catching(statement: str, *, keeps_error: bool) -> str:
+    """Return a statement within `try`. With `keeps_error`, an exception's name is its result."""
+    handler = ["except Exception:", "    pass"]
+    if keeps_error:
+        handler = ["except Exception as error:", "    results.append(type(error).__name__)"]
+    return "\n".join(["try:", *indented([statement]), *handler])
 
 
 def _value(outcome: object) -> object:

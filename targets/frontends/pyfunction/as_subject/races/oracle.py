@@ -51,7 +51,9 @@ class Race:
     def raised_by(self) -> int | None:
         """The position of a call that raises an exception which it raises in no serial order."""
         for position, outcome in enumerate(self.played.outcomes):
-            if isinstance(outcome, Raised) and all(outcome != it[position] for it in self.allowed):
+            if not isinstance(outcome, Raised):
+                continue
+            if all(outcome != order[position] for order in self.allowed):
                 return position
         return None
 
@@ -80,9 +82,11 @@ class Race:
         if (position := self.raised_by) is not None:
             error = self.played.results[position]
             line = story_scripts.raising_line(error, self.contest.code.modules)
-            return f"concurrent: {type(error).__name__} in {line.function if line else 'a call'}"
+            function = line.function if line else "a call"
+            return f"concurrent: {type(error).__name__} in {function}"
         call = self.interrupted
-        return f"concurrent: no serial order, within {call.name if call else 'a call'}"
+        operation = call.name if call else "a call"
+        return f"concurrent: no serial order, within {operation}"
 
 
 def race_in(contest: Contest, plan: Plan) -> Race | None:
@@ -93,6 +97,7 @@ def race_in(contest: Contest, plan: Plan) -> Race | None:
     race = next(_races(contest, plan, is_thorough=notes.is_recording()), None)
     if race is None or race.played.course.stuck:  # its threads may still hold a global lock
         return race
+    # Code whose serial outcomes vary by chance cannot be its own model.
     if playing.serial_outcomes(contest, plan) != race.allowed:
         SERIALIZABLE.excuse("unsteady")
         remarks.untested(UNSTEADY)

@@ -78,13 +78,13 @@ def plans(
     def drawn(draw: st.DrawFn) -> Plan:
         earlier = draw(before)
         gap = draw(_FIRST_GAPS)
-        one = draw(call)
+        racing = draw(call)
         # Many races are between two calls that read and then write the same thing.
-        other = one if draw(_RARELY) else draw(call)
+        other = racing if draw(_RARELY) else draw(call)
         if not draw(_RARELY):  # most races need two calls and one switch, which cost the least
-            return Plan(earlier, (one,), (other,), gaps=(gap,))
+            return Plan(earlier, (racing,), (other,), gaps=(gap,))
         more = st.lists(call, max_size=1)
-        first = (*draw(more), one)
+        first = (*draw(more), racing)
         second = (other, *draw(more))
         return Plan(earlier, first, second, gaps=(gap, *draw(_LATER_GAPS)))
 

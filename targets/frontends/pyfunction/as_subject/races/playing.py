@@ -58,9 +58,10 @@ def serial_outcomes(contest: Contest, plan: Plan) -> list[Outcomes]:
     found = []
     for places in itertools.combinations(range(count), len(plan.first)):
         with _begun(contest, plan) as game:
-            waiting = {True: iter(game.first), False: iter(game.second)}
+            first = iter(game.first)
+            second = iter(game.second)
             for place in range(count):
-                game.call_in_turn(next(waiting[place in places]))
+                game.call_in_turn(next(first if place in places else second))
             found.append(game.finish().outcomes)
     return [*dict.fromkeys(found)]
 
@@ -174,6 +175,7 @@ class _Game:
         operation = self.operations[position]
         if position in self.failed:
             return Raised(type(result).__name__)
+        # Other objects may compare by identity, and each run has its own instance.
         is_compared = operation.name in self.contest.compared and type(result) in _PLAIN
         return result if is_compared else UNCOMPARED
 

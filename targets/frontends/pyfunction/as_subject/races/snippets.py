@@ -74,11 +74,11 @@ def for_tasks() -> tuple[str, ...]:
 def switching(spot: Spot, second: str) -> list[str]:
     """Return the statements after which the next call is interrupted by the function `second`."""
     place = f"({literal(spot.function)}, {spot.line})"
-    is_there = "frame.f_lineno"
+    position = "frame.f_lineno"
     opcodes = []
     if spot.offset is not None:  # the switch is within a line
         place = f"({literal(spot.function)}, {spot.offset})"
-        is_there = "frame.f_lasti"
+        position = "frame.f_lasti"
         opcodes = ["frame.f_trace, frame.f_trace_opcodes = switch, True"]
     actions = [
         "sys.settrace(None)",
@@ -87,7 +87,7 @@ def switching(spot: Spot, second: str) -> list[str]:
     ]
     body = [
         *opcodes,
-        f"if (frame.f_code.co_name, {is_there}) == {place}:",
+        f"if (frame.f_code.co_name, {position}) == {place}:",
         *indented(actions),
         "return switch",
     ]

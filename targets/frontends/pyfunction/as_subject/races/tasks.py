@@ -23,6 +23,7 @@ HOLD_S: Final = 0.1
 STUCK_S: Final = 30
 """The virtual seconds after which a task counts as stuck."""
 _POLLS: Final = 20
+"""The number of real waits that add up to `DEADLOCK_S`."""
 
 
 class Tasks:
@@ -43,6 +44,7 @@ class Tasks:
         self._turns[0].set()
         tasks = [asyncio.create_task(self._work(*numbered)) for numbered in enumerate(calls)]
         _, pending = await asyncio.wait(tasks, timeout=STUCK_S)
+        # Virtual time passes at once, but a task may wait for a real thread, as with aiosqlite.
         for _ in range(_POLLS):
             if pending and threading.active_count() > 1:
                 time.sleep(DEADLOCK_S / _POLLS)
@@ -71,7 +73,7 @@ class Tasks:
         error: BaseException | None = None
         while True:
             try:
-                awaited = coroutine.send(None) if error is None else coroutine.throw(error)
+                awaited = _resumed(coroutine, error)
             except StopIteration:
                 return
             is_held = self._switches(number)
@@ -85,7 +87,8 @@ class Tasks:
 
     def _switches(self, number: int) -> bool:
         """Count a switch point. If it is chosen, give the turn away and return True."""
-        self._course.points += number == 0
+        if number == 0:
+            self._course.points += 1
         is_chosen = bool(self._gaps) and self._passed == self._gaps[0]
         self._passed += 1
         if not is_chosen:
@@ -116,3 +119,10 @@ class Tasks:
                 line = SourceLine.of(frame, frame.f_lineno, part)
             awaiting = awaiting.cr_await
         return Pause(number, position, line)
+
+
+def _resumed(coroutine: Coroutine[Any, Any, None], error: BaseException | None) -> Any:
+    """Run a coroutine up to its next suspension, and return what it waits for."""
+    if error is None:
+        return coroutine.send(None)
+    return coroutine.throw(error)

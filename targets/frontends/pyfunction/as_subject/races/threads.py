@@ -39,7 +39,10 @@ SPIN_POINTS: Final = 2000
 _SLEEP_POINTS: Final = 200
 """The points that a call of `time.sleep` counts as."""
 _POLL_S: Final = 0.0002
+"""The time between two looks at the running thread, which cannot announce that it blocks."""
 _WATCH_S: Final = 0.05
+"""The time between two looks for a deadlock."""
+_INSTRUCTION_BYTES: Final = 2
 _STORES: Final = frozenset(
     dis.opmap[name] for name in ("STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
 )
@@ -85,7 +88,8 @@ def _is_at_write(frame: FrameType) -> bool:
     instructions = frame.f_code.co_code
     offset = frame.f_lasti
     if instructions[offset] == dis.opmap["STORE_ATTR"]:
-        return instructions[offset - 2] not in (dis.opmap["LOAD_CONST"], dis.EXTENDED_ARG)
+        previous = instructions[offset - _INSTRUCTION_BYTES]
+        return previous not in (dis.opmap["LOAD_CONST"], dis.EXTENDED_ARG)
     return instructions[offset] in _STORES
 
 
@@ -178,13 +182,16 @@ class Threads:
                 self._is_over = True
                 held_locks.release([*itertools.chain(*map(self._frames_of, stuck))])
             for thread in threads:
+                # A lock that `held_locks` has not found keeps its thread waiting forever.
                 thread.join(DEADLOCK_S if stuck else None)
         finally:
             self._is_over = True
             for caller in self._callers:
                 if caller.watch is not None:
                     caller.watch.close()
-        self._course.points, self._course.other_points = (each.points for each in self._callers)
+        first, second = self._callers
+        self._course.points = first.points
+        self._course.other_points = second.points
         return self._course
 
     def _wait_for_end(self) -> list[_Caller]:
@@ -293,6 +300,7 @@ class Threads:
         if is_chosen:
             del self._gaps[0]
             self._passed = 0
+        # A thread that has not begun holds no lock, so nobody can be polling for it.
         is_spinning = self._in_turn > SPIN_POINTS and other.points > 0
         if not (is_chosen or is_spinning) or other.is_done or other.is_blocked:
             return
@@ -317,6 +325,7 @@ class Threads:
             is_woken = caller.gate.wait(_POLL_S if caller.has_begun else _WATCH_S)
             # The second thread begins only at a chosen switch, or after the first one.
             may_take_turn = caller.has_begun and not is_woken
+            # The turn is read again, because it may have been given while we were looking.
             if may_take_turn and self._is_stuck(other) and self._turn != caller.number:
                 other.is_blocked = self._course.has_blocked = True
                 self._turn = caller.number

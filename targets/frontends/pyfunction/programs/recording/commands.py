@@ -72,7 +72,7 @@ def parsed(words: Sequence[str]) -> Command | None:
     if not words:
         return None
     first, *rest = words
-    name = first.rpartition("/")[2]
+    _, _, name = first.rpartition("/")
     if name in _MODULES:
         return Command(_MODULES[name], tuple(rest))
     if name.endswith(".py"):
@@ -82,7 +82,8 @@ def parsed(words: Sequence[str]) -> Command | None:
     elif not _PYTHON.fullmatch(name):
         return None
     while rest and rest[0].startswith("-") and rest[0] != "-m":
-        del rest[: 2 if rest[0] in _WITH_VALUE else 1]
+        words_of_option = 2 if rest[0] in _WITH_VALUE else 1
+        del rest[:words_of_option]
     if rest[:1] != ["-m"]:
         return parsed(rest)
     if len(rest) < 2:
@@ -103,7 +104,7 @@ def of_project(root: pathlib.Path, django: str) -> list[Command]:
         found.append(Command(PYTEST))
     if django and _is_installed(DJANGO):
         found.append(_of_django(django))
-    found.append(Command(PYTEST))
+    found.append(Command(PYTEST))  # a Django project that is not set up for it may still use it
     for script in django_settings.runners_in(root):
         if script.suffix == ".py":
             found.append(Command(script.name))

@@ -58,7 +58,8 @@ def _docstrings(api: Api) -> list[tuple[str, dict[str, Any]]]:
     for thing in things:
         with contextlib.suppress(Exception):  # a lazy module may raise for a name that it lacks
             text = thing.__doc__
-            home = thing if issubclass(type(thing), ModuleType) else sys.modules[thing.__module__]
+            is_module = issubclass(type(thing), ModuleType)
+            home = thing if is_module else sys.modules[thing.__module__]
             if type(text) is str and text not in seen:
                 seen.add(text)
                 found.append((text, vars(home)))

@@ -72,6 +72,7 @@ class PytestRun:
         """Run the tests, and return pytest's exit code."""
         import pytest
 
+        # pytest is optional, so the hooks cannot have its decorators.
         for name in _HOOK_WRAPPERS:
             pytest.hookimpl(hookwrapper=True)(getattr(PytestRun, name))
         for name in ("pytest_collection", "pytest_runtestloop"):
@@ -149,8 +150,9 @@ class PytestRun:
         """Import a test file, whose SystemExit would otherwise end the whole session."""
         import pytest
 
-        is_file = isinstance(collector, pytest.Module)
-        with self._schedule.in_own_folder() if is_file else contextlib.nullcontext():
+        with contextlib.ExitStack() as stack:
+            if isinstance(collector, pytest.Module):
+                stack.enter_context(self._schedule.in_own_folder())
             outcome = yield
         if outcome.excinfo:
             self._add_load_error(outcome.excinfo[1], collector)
@@ -167,8 +169,9 @@ class PytestRun:
 
     def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None]:
         """Give a shared fixture more time than one test has."""
-        is_shared = fixturedef.scope != "function"
-        with self._schedule.shared_limit() if is_shared else contextlib.nullcontext():
+        with contextlib.ExitStack() as stack:
+            if fixturedef.scope != "function":
+                stack.enter_context(self._schedule.shared_limit())
             yield
 
     def pytest_runtest_setup(self, item: Any) -> Generator[None]:

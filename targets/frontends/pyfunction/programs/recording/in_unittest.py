@@ -103,6 +103,7 @@ class _ScheduledSuite(unittest.TestSuite):
         self._current: Planned | None = None
 
     def run_all(self) -> None:
+        """Run the tests. After an error in a set-up, the schedule goes on with the next one."""
         while True:
             try:
                 with self._schedule.shared_limit():
@@ -148,7 +149,8 @@ class _Result(unittest.TestResult):
         return self._outcome or Outcome.FAILED, self._error
 
     def fail(self, error: BaseException | None) -> None:
-        self._outcome = Outcome.INTERRUPTED if isinstance(error, Overdue) else Outcome.FAILED
+        is_overdue = isinstance(error, Overdue)
+        self._outcome = Outcome.INTERRUPTED if is_overdue else Outcome.FAILED
         self._error = error
 
     def startTest(self, test: unittest.TestCase) -> None:
@@ -207,6 +209,6 @@ def _functions_in(module: object) -> Iterator[_FunctionCase]:
     for name, value in vars(module).items():
         if name.startswith("test") and inspect.isfunction(value):
             # Discovery also loads packages, whose own `test` function starts the whole suite.
-            is_of_test_file = "test" in value.__module__.rpartition(".")[2]
-            if is_of_test_file and not value.__code__.co_argcount:
+            _, _, file_name = value.__module__.rpartition(".")
+            if "test" in file_name and not value.__code__.co_argcount:
                 yield _FunctionCase(value)

@@ -16,7 +16,8 @@ _Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 def word_for(step: Step) -> str:
     """Return the name with which a test makes a call. For an operator, that is the class's."""
-    parts = step.name.partition(":")[2].rstrip("()").split(".")
+    _, _, qualname = step.name.partition(":")
+    parts = qualname.rstrip("()").split(".")
     return next((part for part in reversed(parts) if not part.startswith("__")), parts[0])
 
 
@@ -38,7 +39,7 @@ def tests_in(files: Iterable[str], word: str) -> list[str]:
 
 def _users_of(word: str, tree: ast.Module) -> list[str]:
     functions = {name: _words_in(node) for name, node in _functions_in(tree, "")}
-    definitions = [({name.rpartition(".")[2]}, words) for name, words in functions.items()]
+    definitions = [({name.split(".")[-1]}, words) for name, words in functions.items()]
     for scope in ast.walk(tree):
         for node in ast.iter_child_nodes(scope):
             if isinstance(node, ast.alias) and node.asname:

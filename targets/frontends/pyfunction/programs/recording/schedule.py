@@ -24,6 +24,8 @@ from fuzzfarm.targets.support.processes import own_time
 
 TEST_S: Final = 2.0
 """The time after which one test is interrupted."""
+_LAST_TEST_S: Final = 0.1
+"""The least time for a test that begins just before the end of the recording."""
 ALL: Final = "*"
 Observer = Callable[[str], contextlib.AbstractContextManager[None]]
 """A function that takes the ID of a test, and returns the context in which it runs."""
@@ -63,8 +65,10 @@ class Planned(NamedTuple):
 
     def is_among(self, names: Sequence[str]) -> bool:
         """Return whether a list in the form of `Wishes` names this test."""
-        if not names or ALL in names:
-            return bool(names)
+        if not names:
+            return False
+        if ALL in names:
+            return True
         code = getattr(inspect.unwrap(self.function), "__code__", None)
         if code is None:
             return False
@@ -126,7 +130,7 @@ class Schedule:
 
     def test_limit(self) -> contextlib.AbstractContextManager[Limit]:
         """Return the time limit of one test."""
-        return limited(min(self.wishes.test_s, max(self.left_s, 0.1)))
+        return limited(min(self.wishes.test_s, max(self.left_s, _LAST_TEST_S)))
 
     @contextlib.contextmanager
     def shared_limit(self) -> Iterator[Limit]:
@@ -166,7 +170,8 @@ class Schedule:
         """Return the wanted tests in the runner's order, on which their set-up may rely."""
         wanted = [test for test in tests if test.is_among(self.wishes.only)]
         if (most := self.wishes.most_tests) is not None:
-            wanted = wanted[:: max(len(wanted) // most, 1)][:most]
+            stride = max(len(wanted) // most, 1)  # the sample is spread over all files
+            wanted = wanted[::stride][:most]
         # Edited tests must not be left out, and their calls must not be sampled away.
         wanted.sort(key=lambda test: not test.is_among(self.wishes.edited))
         groups = itertools.groupby(wanted, key=lambda test: test.group)

@@ -1,4 +1,8 @@
-"""Runs a project's own test command in this process, under the recorder."""
+"""Runs a project's own test command in this process, under the recorder.
+
+The command starts in the project's root, so that its paths resolve as usual, and its tests run in
+the sandbox's writable folder. Only the loop over the collected tests is replaced.
+"""
 
 from __future__ import annotations
 

@@ -43,6 +43,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.histories import M
 USUAL_CALLS = 120
 MOST_CALLS = 400
 """The number of calls of one callable from which on only samples are kept, and none at all."""
+_SAMPLED: Final = 4
+"""The number of calls between those limits for each one that is kept."""
 MOST_BYTES = 12 << 20
 MOST_PROGRAM_BYTES = 1 << 18
 MOST_SPARE_BYTES: Final = 4 << 20
@@ -93,7 +95,8 @@ class Recorder:
 
     def install(self, api: Api) -> None:
         """Replace the public functions, and the methods of all classes, with wrappers."""
-        self.api, self._histories = api, Histories(api, lambda: self.is_in_edited_test)
+        self.api = api
+        self._histories = Histories(api, lambda: self.is_in_edited_test)
         modules = [module for name, module in list(sys.modules.items()) if api.is_own_module(name)]
         wrappers: dict[int, Any] = {}
         for module in modules:
@@ -170,7 +173,10 @@ class Recorder:
         self._seen.add(hash(line))
         self._kept[step.key] += 1
         count = self._kept[step.key]
-        is_sample = count <= USUAL_CALLS or (count % 4 == 0 and count < 4 * MOST_CALLS)
+        is_sample = count <= USUAL_CALLS or (
+            count % _SAMPLED == 0 and count < _SAMPLED * MOST_CALLS
+        )
+        # A call with new types or a new error is kept beyond every limit.
         if (is_sample and self._bytes < MOST_BYTES) or shape not in self._seen:
             self._seen.add(shape)
             self._bytes += len(line)
@@ -219,7 +225,9 @@ class Recorder:
 
     def _of_member(self, name: str, found: Any) -> Any:
         if name in awaiting.METHODS:
-            return self._awaitables.wrapped(found, name) if inspect.isfunction(found) else None
+            if not inspect.isfunction(found):
+                return None
+            return self._awaitables.wrapped(found, name)
         if type(found) is classmethod or (type(found) is staticmethod and name == "__new__"):
             return type(found)(self._wrapped(found.__func__, _CLASS, name))
         if type(found) is staticmethod and self.api is not None:
@@ -240,7 +248,8 @@ class Recorder:
         def wrapper(*arguments: Any, **keywords: Any) -> Any:
             if self.is_paused or not self._is_from_outside():
                 return function(*arguments, **keywords)
-            self.is_paused, blocks = True, self._blocks()
+            blocks = self._blocks()
+            self.is_paused = True  # the package's calls of itself are no examples of its use
             recorded = (wrapper, *arguments) if kind == APPLY else arguments
             step, index = self._step(function, (kind, name), recorded, keywords)
             try:
@@ -331,12 +340,15 @@ class Recorder:
                     return Step(kind, ""), None
                 if kind == _CLASS or name in _CONSTRUCTORS:
                     if self.api.name_of(owner):
-                        kind, arguments = CALL, arguments[1:]
+                        kind = CALL
+                        arguments = arguments[1:]
                     else:
-                        kind, arguments = INHERITED, (owner, *arguments[1:])
+                        kind = INHERITED
+                        arguments = (owner, *arguments[1:])
                 name = class_name if name in _CONSTRUCTORS else f"{class_name}.{name}"
             count = self._in_test[name] = self._in_test[name] + 1
             loop = EDITED_LOOP if self.is_in_edited_test else LOOP
+            # The gaps grow with the square of the count, so a long loop adds only a few calls.
             if count > loop and count % (count // loop) ** 2:
                 return Step(kind, name), None
             index = self._histories.add(kind, name, arguments, without_secrets(keywords))
