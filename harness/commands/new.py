@@ -110,7 +110,7 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     click.echo(f"added it to {os.path.relpath(settings)}", err=True)
     if others and operation is None:
         choices = " or ".join(f"--operation {each.name}" for each in others)
-        click.echo(f"it offers {first.name}; for other code, add {choices}", err=True)
+        click.echo(f"it tests the operation {first.name}; choose another with {choices}", err=True)
     click.echo(f"fill in {os.path.relpath(next(iter(planned.files)))}, and then run:", err=True)
     click.echo(save_command(target))
 

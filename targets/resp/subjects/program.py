@@ -7,7 +7,10 @@ from typing import Final
 from fuzzfarm.targets.toolkit.program.operations import NEW, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject
 
-_VALUES: Final = "An array is a list, a bulk string is bytes, and an error reply is an error value."
+_VALUES: Final = (
+    "Convert your own type of value: an array is a list, a string is bytes, an integer is a "
+    "number, a null is null, and an error reply is an error value."
+)
 PARSE: Final = Operation(
     "parse",
     {"data": Kind.BYTES},
