@@ -56,7 +56,8 @@ def replication(replicas: ScenarioReplicas, scale: float) -> str:
     replicas.found()
     if replicas.promises("one-leader"):
         replicas.elect(ONE_LEADER)
-    written_s = replicas.write(count := _keys(scale))
+    count = _keys(scale)
+    written_s = replicas.write(count)
     return (
         f"{count} keys written in {written_s:.2f} s,"
         f" on all {len(replicas.running)} nodes {replicas.spread()}"
@@ -131,7 +132,10 @@ def _recovered(replicas: ScenarioReplicas, event: str) -> list[str]:
 
 
 def _separate(cluster: Cluster, minority: Sequence[Node], majority: Sequence[Node]) -> str:
-    """Take the majority away from the minority, and return a description of the fault."""
+    """Take the majority away from the minority, and return a description of the fault.
+
+    Without a partition, one node of the majority is killed and the others are paused.
+    """
     settings = cluster.settings
     if cluster.can_partition and _allows(settings, "partition"):
         cluster.cut(minority, majority)

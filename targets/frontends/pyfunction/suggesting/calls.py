@@ -1,4 +1,7 @@
-"""Follows the calls of a function through its package, to measure it and to find side effects."""
+"""Follows the calls of a function through its package, to measure it and to find side effects.
+
+The search sees neither calls through variables, nor that an argument turns an effect off.
+"""
 
 from __future__ import annotations
 
