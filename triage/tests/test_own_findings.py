@@ -1,5 +1,7 @@
 """The findings that this repository accepts for its nightly run."""
 
+import re
+
 import pytest
 import yaml
 
@@ -23,3 +25,10 @@ def test_each_acceptance_points_to_the_page_of_its_target(target, monkeypatch):
 def test_no_decision_ships_with_the_seeds():
     """Without FUZZ_DECISIONS, an editable installation writes them there."""
     assert list(ROOT.glob(f"corpus/*/{rulings.FILE}")) == []
+
+
+def test_no_row_or_paragraph_of_a_page_has_several_crash_ids():
+    """Lists of IDs belong in `accepted/`."""
+    for page in (ROOT / "reports/findings").glob("*.md"):
+        for part in re.split(r"\n[\n|]", page.read_text(encoding="utf-8")):
+            assert len(re.findall(r"\b[0-9a-f]{12}\b", part)) <= 1, f"{page.name}: {part}"
