@@ -181,7 +181,8 @@ class IntegerDrawer(PrimitiveDrawer):
         elif way is _IntegerWay.NEAR_ZERO:
             value = self._origin + draws.count(4) * draws.pick((1, 1, -1))
         elif way is _IntegerWay.NEAR_POWER_OF_TWO:
-            bits = int(draws.random() * (self._count.bit_length() or _UNBOUNDED_BITS))
+            most_bits = self._count.bit_length() or _UNBOUNDED_BITS
+            bits = int(draws.random() * most_bits)
             value = draws.pick((1, 1, -1)) * (1 << bits) + draws.pick((-1, 0, 0, 1))
         elif way is not _IntegerWay.UNIFORM:  # this also starts an ascending sequence
             return super().fresh(draws)
