@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import random
@@ -93,6 +94,11 @@ class Loaded:
             self.adapter.wind_down(exit_now)
         else:
             exit_now()
+
+    def shut_down(self) -> None:
+        """Let the subject clean up after its last input, in a process that has more to do."""
+        with contextlib.suppress(Exception):  # the results of the inputs stand, whatever it raises
+            self.wind_down(lambda: None)
 
 
 class LoadRequest(NamedTuple):

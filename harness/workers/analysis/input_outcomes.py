@@ -102,6 +102,7 @@ def _run_all(spec: Spec, inputs: list[bytes], required: int, limit_s: float) -> 
             test = tests.of(data)
             print(test, end=" ", file=file, flush=True)
             print(json.dumps(runner.result_of(data, test, is_new=is_new)), file=file)
+    loaded.shut_down()
     if loaded.suite is not None:
         loaded.suite.close()  # this tears the fixtures down
 

@@ -83,6 +83,7 @@ def main(arguments: list[str]) -> int:
     else:
         if not arguments[3:]:
             _finish(tracer)
+        loaded.shut_down()
     answers.write(pathlib.Path(spec.folder), result)
     if any(not it.daemon for it in threading.enumerate() if it is not threading.main_thread()):
         os._exit(0)  # Python would wait for ever for a thread such as that of a database pool

@@ -53,4 +53,5 @@ def _passing(spec: Spec, inputs: list[bytes]) -> list[int]:
             finally:
                 time_limit.stop()
             passing.append(number)
+    loaded.shut_down()
     return passing

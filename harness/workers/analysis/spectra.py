@@ -74,7 +74,7 @@ class _Study:
         self._own: tuple[str, ...] = ()
         self._tracer = JumpTracer(self._is_tested)
         threading.settrace(self._tracer.on_call)
-        self._load = functools.cache(self._loaded)
+        self._loaded: dict[str, Loaded] = {}
         self._load(spec.check)
         startup.loaded()
         confinement.begin_executing(spec, self._folder)
@@ -112,12 +112,15 @@ class _Study:
                 saved_s = time.monotonic()
         (self._folder / spectra.CURRENT).unlink(missing_ok=True)
         self._save()
+        for loaded in self._loaded.values():
+            loaded.shut_down()
 
-    def _loaded(self, check: str) -> Loaded:
-        spec = dataclasses.replace(self._spec, check=check, loader=self._request.loaders[check])
-        loaded = load_job(spec, instrumented=False)
-        self._own = loaded.own
-        return loaded
+    def _load(self, check: str) -> Loaded:
+        if check not in self._loaded:
+            spec = dataclasses.replace(self._spec, check=check, loader=self._request.loaders[check])
+            self._loaded[check] = load_job(spec, instrumented=False)
+            self._own = self._loaded[check].own
+        return self._loaded[check]
 
     def _is_tested(self, module: str, file: str) -> bool:
         return ownership.is_under_test(module, file, self._own)
