@@ -67,7 +67,7 @@ class EarlierInputs:
             if kept.get(crash.id) == crash.data and not crash.other_cases:
                 self._due[job.name, crash.id] = crash
             elif crash.id in postponed:
-                reason = "its replay is too slow for this run; `triage verify` checks it"
+                reason = f"its replay is too slow for this run; use `triage verify {crash.id}`"
                 self.recurrences.postpone(job, crash)
             elif may_delegate and open_crashes.is_for_worker(crash, job, options):
                 delegate = functools.partial(self.recurrences.delegate, crash)
