@@ -225,13 +225,15 @@ class AtherisWorker:
                 self._leaks.look()
             is_due = backlog is not None and backlog.is_due()
         if is_due and self._intake is not None:
-            self._send_coverage(SEARCH)
+            with self._by_the_clock():  # a message runs `json`, which may belong to the subject
+                self._send_coverage(SEARCH)
             portion = self._intake.backlog.portion()
             if clock.is_counted and not self._intake.backlog.has_waiting:
                 with self._by_the_clock():  # the look for new inputs may use the subject's modules
                     portion = iter([*portion])
             self._intake.take(portion)
-            self._send_coverage(IMPORTED)
+            with self._by_the_clock():
+                self._send_coverage(IMPORTED)
 
     def _by_the_clock(self) -> contextlib.AbstractContextManager[None]:
         """Return a context for work at arbitrary times, which may use modules of the subject."""
