@@ -287,7 +287,8 @@ def test_the_base_keeps_its_own_harness(tmp_path):
 def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
     farm = committed(tmp_path, FLAT)
     edit(farm.project / "rows.py", "    return", "    [text][len(text) + 1]\n    return")
-    assert_new(gate(farm))
+    # The empty text raises IndexError on both versions, so another input has to show the change.
+    assert_new(gate(farm), "now also fails for an input that passes on the base")
 
 
 @pytest.mark.integration
