@@ -143,7 +143,7 @@ def test_the_farm_and_its_baselines_find_an_easy_bug(tmp_path: pathlib.Path) -> 
         "--only",
         SEGV.id,
         "--seconds",
-        "12",
+        "30",  # the checks share this time, and atheris needs about 3 s of the first one's
         "--output",
         str(output),
         "--against",
