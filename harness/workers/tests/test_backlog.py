@@ -276,7 +276,9 @@ def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
     counts = backlog.runs()
     idle = [name for name, verdict in backlog.verdicts.items() if verdict == IDLE]
     assert len(idle) > MANY / 2
-    assert [name for name in idle if counts[name] > 1] == []
+    # Both runs load an input that is needed, even if a smaller one replaces it later.
+    index = (backlog.folder.parent / ".claims" / "read" / "own").read_text(encoding="ascii")
+    assert [name for name in idle if counts[name] > 1 and f"{name} +" not in index] == []
     assert set(map(name_of, stored(MANY))) <= counts.keys()
 
 
@@ -344,22 +346,28 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
 @pytest.mark.nightly
 def test_every_worker_gets_the_needed_inputs(backlog: Backlog) -> None:
     """Only one worker measures the inputs, and the other loads the useful ones."""
-    needed = [data for data in stored(STORED) if b" n" in data]
     backlog.fill(stored(STORED))
     process = backlog.start("--jobs", "2")
+    ends = needed_ends()
 
     def all_have_all() -> bool:
+        if backlog.open:
+            return False
         had = collections.defaultdict(set)
         for pid, data in backlog.log():
             had[pid].add(data)
         workers = [datas for datas in had.values() if b"mutation" in datas]
-        return len(workers) == 2 and all(set(needed) <= datas for datas in workers)
+        if len(workers) != 2:
+            return False
+        # The search replaces some of the stored inputs with smaller ones.
+        needed = {name for name, verdict in backlog.verdicts.items() if verdict == NEEDED}
+        shared = {data for data in set.intersection(*workers) if name_of(data) in needed}
+        return len(shared) == len(needed) and ends <= {data[-3:] for data in shared}
 
     reach(process, all_have_all)
-    needed.append(b"stored by hand n%02d" % NEEDS)
-    backlog.fill(needed[-1:])
+    ends.add(b"n%02d" % NEEDS)
+    backlog.fill([b"stored by hand n%02d" % NEEDS])
     reach(process, all_have_all)
-    reach(process, lambda: not backlog.open)
     stop(process)
 
 
