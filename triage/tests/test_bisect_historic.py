@@ -33,6 +33,7 @@ def test_names_the_version_that_fixed_a_historic_bug(
 ) -> None:
     """The search starts at the documented vulnerable version, and covers all releases."""
     monkeypatch.chdir(PROJECT)
+    monkeypatch.syspath_prepend(PROJECT)  # the command would add it for the rest of this process
     home = open_home(tmp_path / "home")
     bug = BUGS[name]
     crash = store(home, f"{bug.selection}=={bug.vulnerable}", bug.data)

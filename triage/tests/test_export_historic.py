@@ -66,6 +66,7 @@ def test_a_historic_bug(
     """The bug is replayed, exported by the command, and run as a maintainer would run it."""
     bug = BUGS[name]
     monkeypatch.chdir(PROJECT)
+    monkeypatch.syspath_prepend(PROJECT)  # the command would add it for the rest of this process
     home = open_home(tmp_path / "home")
     crash = store(home, f"{bug.selection}=={bug.vulnerable}", bug.data)
     test = tmp_path / "test_bug.py"
