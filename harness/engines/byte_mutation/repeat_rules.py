@@ -43,6 +43,7 @@ def outline(data: bytes) -> bytes:
     return b"\xf5%b\xf6" % data
 
 
+# A failure that depends on a count or on a number's value gets no rule.
 def learn(failing: Sequence[bytes], passing: Sequence[bytes]) -> RepeatRule | None:
     """Return a rule that matches many failing outlines and hardly any passing one, or None.
 

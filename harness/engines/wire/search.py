@@ -168,6 +168,7 @@ class WireSearch:
         if first.is_slow and again.is_slow:  # one slow run may be the fault of a busy machine
             self._throttle.charge(dialog, FAILURE_COST / 2)
             return None
+        # The server's timers and threads cause edges that do not repeat.
         lost = set(first.features).difference(again.features)
         self._strikes.update(lost)
         unstable = [feature for feature in lost if self._strikes[feature] >= STRIKES]

@@ -75,6 +75,7 @@ def of_repeats(
 def _require_unkept(change: Changes, crash: Crash, failing: FailingCrash) -> None:
     folders = {folder.resolve() for folder in regressions.folders_of(failing.job.selected)}
     for file in (it for it in change.files if it.parent in folders and it.is_file()):
+        # A change that brings a failing regression input is an incomplete fix.
         if file.name in (crash.id, *crash.aliases) or file.read_bytes() in failing.inputs:
             name = os.path.relpath(file)
             raise PartOfChangeError(f"its regression input {name} is part of the change")

@@ -50,6 +50,7 @@ def working_home(home: Home) -> Iterator[Home]:
 
 
 def _renew(home: Home, own: Home) -> None:
+    # One gate's findings must not influence the next gate.
     for folder in (own.crashes, own.runs, own.set_aside):
         shutil.rmtree(folder)
     for name in _SHARED:

@@ -39,6 +39,7 @@ def _calls_in(run: Callable[[], object]) -> int:
 
     def note(_frame: object, event: str, _argument: object) -> None:
         nonlocal count
+        # Work inside compiled code or in another process is not counted.
         if event in {"call", "c_call"}:
             count += 1
             if count == ENOUGH_CALLS:

@@ -25,6 +25,7 @@ Values = tuple[Any, ...]
 _Span = tuple[int, int, int]
 """The index of a string in an input, and the start and end of a part of it."""
 
+# Some dangerous calls are invisible until the input is nearly right.
 RANDOM_EVERY: Final = 32
 """The number of mutations for each probe with a canary at a random position."""
 _MAX_SITES: Final = 256

@@ -211,10 +211,12 @@ def _variables(plan: _Plan) -> dict[str, str]:
         # optimization, which drops the coverage sections.
         "CARGO_PROFILE_RELEASE_STRIP": "none",
         "CARGO_PROFILE_RELEASE_LTO": "false",
+        # The names of inlined methods need this level of debug information.
         "CARGO_PROFILE_RELEASE_DEBUG": "1",  # build scripts follow it when they compile C
         # cargo would remember that the compiler once rejected the sanitizer's flag.
         "CARGO_CACHE_RUSTC_INFO": "0",
     }
+    # Without a sanitizer, a stack overflow may leave no report.
     sanitizer = [] if plan.sanitizer == "none" else [f"-Zsanitizer={plan.sanitizer}"]
     if sanitizer or any("sanitizer=" in flag for flag in plan.flags):
         defaults["RUSTC_BOOTSTRAP"] = "1"  # sanitizers are not yet stable

@@ -1,7 +1,8 @@
 """The checks `next` and `prev`: every result must be a match, and no match may be skipped.
 
 Results are compared with a brute-force search over days and minutes that uses the strict grammar.
-Around a clock change, the checks require only what every user would expect:
+Most libraries document little about clock changes, so around one the checks require only what every
+user would expect:
 
 - Results advance in absolute time and exist in the zone.
 - A repeated time runs at least once for a fixed time of day, and both times if the hour is `*`.

@@ -199,6 +199,7 @@ class RoundTrip:
             stays = sqlglot.write(settled, name) == second
         except sqlglot.refused:
             stays = False
+        # sqlglot's documentation guarantees no more than this.
         if stays and not lost_names(written, second) and regrouped(again, settled) is None:
             return None
         return f"{_node(again)} is written in two ways", second

@@ -43,6 +43,7 @@ class Host:
     def spawn(self, values: Placeholders, role: str) -> None:
         """Start the programs that are not running. `role` is a key of `arguments`."""
         settings = self._settings
+        # Only an empty folder gets the files, so that a node may rewrite its own configuration.
         if not self._has_files:
             for name, text in settings.files.items():
                 (self.node.folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -67,6 +68,7 @@ class Host:
 
     def examine(self, *, expects_exit: bool = False) -> None:
         """Set `failure` if a program has ended. With `expects_exit`, only a crash counts."""
+        # Many programs exit when they cannot reach the cluster that they should join.
         is_lenient = expects_exit or self.is_on_probation or self.node.state == "left"
         for program in self.programs:
             if (

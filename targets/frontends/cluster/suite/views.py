@@ -47,6 +47,7 @@ class Writes:
 
     def _write(self, owner: Node) -> None:
         left, errors = self._left.get(owner, {}), []
+        # A cluster may have only one writable node.
         for node in dict.fromkeys([owner, *polling.running(self._cluster)]):
             try:
                 with contextlib.closing(access.connect(self._cluster, node)) as client:
