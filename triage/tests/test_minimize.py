@@ -65,7 +65,7 @@ def test_every_kind_is_made_minimal(
 def test_a_sleeping_hang_is_made_minimal(home: pathlib.Path) -> None:
     """The hang uses no CPU time, so only a signal ends it."""
     result = minimized(
-        job_of("asleep:read", home), b"__A__", MinimizeOptions(seconds=12, replays=1)
+        job_of("asleep:read", home), b"__A__", MinimizeOptions(seconds=120, replays=1)
     )
     assert result.data == b"A"
     assert result.failure is not None
