@@ -5,6 +5,7 @@ A limit on this time ends code that computes or sleeps for too long, however bus
 
 from __future__ import annotations
 
+import _thread
 import os
 import signal
 import time
@@ -21,6 +22,11 @@ _read_clock = time.clock_gettime  # a test under the limit may have frozen `time
 def starved_s() -> float:
     """Return the seconds that this process has waited for a CPU, or 0 if that is unknown."""
     return host.starved_s(os.getpid())
+
+
+def is_other_thread_ready() -> bool:
+    """Return whether another thread of this process runs or waits for a CPU, if that is known."""
+    return IS_LINUX and "R" in host.states([os.getpid()], without=_thread.get_native_id())
 
 
 def now_s() -> float:

@@ -167,7 +167,10 @@ class Interruptions:
             return False
         # On a busy machine, a brief wait for a file is followed by a long wait for a CPU.
         starved_s, self._starved_s = self._starved_s, own_time.starved_s()
-        return self._starved_s - starved_s < TICK_S / 2
+        if self._starved_s - starved_s >= TICK_S / 2:
+            return False
+        # That counts only the main thread, which may have joined one that waits for a CPU.
+        return not own_time.is_other_thread_ready()
 
     def _is_idle(self, name: str) -> bool:
         now_s = time.monotonic()
