@@ -20,7 +20,7 @@ from fuzzfarm.reports.bench import cpu_meter
 POLL_S: Final = 0.2
 """The longest wall time between two measurements."""
 FAST_POLL_S: Final = 0.05
-"""The same while the time of an event, such as the first execution, is yet to be taken."""
+"""The longest wall time between two measurements while waiting to time an event."""
 LONGEST_START_S: Final = 600.0
 """The most CPU seconds that a command may use before its first execution."""
 IDLE_S: Final = 60.0

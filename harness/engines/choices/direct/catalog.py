@@ -22,7 +22,7 @@ A composite may create a strategy for each draw.
 class _Entry(NamedTuple):
     drawer: Drawer
     strategy: object = None
-    """It is kept alive, so that no other object gets the `id` that is the entry's key."""
+    """The strategy, which is kept alive so that no other object reuses its `id`, the key."""
 
 
 class Catalog:

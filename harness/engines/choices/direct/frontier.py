@@ -37,7 +37,7 @@ _ANY_COUNT: Final = (1 << _MARK_BITS) - 1
 """The mark of a feature that only needs its branch to be taken."""
 _TYPICAL_SIZE: Final = 60
 _FREE_SIZE: Final = 30
-"""It is added to both sizes in a comparison, so that a small test case can double in size."""
+"""An offset for both sizes in a comparison, so that a small test case can double in size."""
 
 
 class FeatureKind(enum.IntEnum):
