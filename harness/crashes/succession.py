@@ -10,21 +10,26 @@ import dataclasses
 from collections.abc import Iterable, Iterator
 
 from fuzzfarm.harness.crashes import attribution
-from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence
+from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence, exact_fingerprint
 from fuzzfarm.harness.crashes.folder import mentions, read
 from fuzzfarm.harness.crashes.renamed_tests import is_renamed
+from fuzzfarm.harness.crashes.subject_identity import has_subject
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.compiled_calls import lacks_culprit
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.masked import Scope
 from fuzzfarm.harness.support.home import Home
 
 
 def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:
-    """Return the IDs that versions 9 to 11 gave this bug, and perhaps other bugs too."""
-    lines = fingerprint.ninth(occurrence.failure, occurrence.own)
-    return tuple(
-        fingerprint.crash_id(occurrence.target, occurrence.package, line) for line in lines
-    )
+    """Return the IDs that versions 9 to 12 gave this bug, and perhaps other bugs too."""
+    failure = occurrence.failure
+    scope = Scope(occurrence.target, occurrence.package)
+    ids = list(map(scope.id_of, fingerprint.ninth(failure, occurrence.own)))
+    if occurrence.owner:
+        owned = dataclasses.replace(scope, owner=occurrence.owner)
+        ids += map(owned.id_of, fingerprint.twelfth(failure, occurrence.own))
+    return tuple(ids)
 
 
 def is_outdated(crash: Crash) -> bool:
@@ -44,8 +49,14 @@ def settle(
     `ids` are those of all stored crashes. The crash is None unless its record has to change.
     """
     occurrence, moved = attribution.settle(home, occurrence)
-    if moved or occurrence.stored_id or occurrence.owner:
+    if moved:
         return occurrence, moved
+    if fingerprint.twelfth(occurrence.failure, occurrence.own):
+        ids = list(ids)
+        if renamed := _of_same_input(home, occurrence, ids):
+            return occurrence, renamed
+    if occurrence.stored_id or occurrence.owner:
+        return occurrence, None
     shared = shared_ids(occurrence)
     if occurrence.failure.case and not home.crash(occurrence.crash).exists():
         ids = list(ids)
@@ -66,6 +77,17 @@ def settle(
         failure = dataclasses.replace(occurrence.failure, is_split_off=True)
         occurrence = dataclasses.replace(occurrence, failure=failure)
     return occurrence, before
+
+
+def _of_same_input(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Crash | None:
+    """Return the crash that has the occurrence's input under a fingerprint of version 12."""
+    lines = fingerprint.twelfth(occurrence.failure, occurrence.own)
+    for crash in _related(home, occurrence, ids):
+        if crash.data != occurrence.data or not has_subject(crash, occurrence.subject):
+            continue
+        if exact_fingerprint(crash) in lines:
+            return crash
+    return None
 
 
 def _of_renamed_test(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Crash | None:
@@ -121,6 +143,8 @@ def is_edited(old: Failure, new: Failure) -> bool:
         return True
     if lacks_culprit(old):
         return new.culprit is not None and (old.kind, old.type) == (new.kind, new.type)
+    if _is_named_after_glibc(old):
+        return (old.kind, old.type) == (new.kind, new.type) and not _is_named_after_glibc(new)
     if not old.former or old.former != new.former or old.type != new.type:
         return False
     if old.kind == "hang":  # the samples of a stack may end in the loop or in its callee
@@ -128,6 +152,16 @@ def is_edited(old: Failure, new: Failure) -> bool:
     functions = [it.culprit and (it.culprit.module, it.culprit.function) for it in (old, new)]
     has_both_sources = all(it.culprit and it.culprit.source for it in (old, new))
     return not has_both_sources or (functions[0] == functions[1] and old.about == new.about)
+
+
+def _is_named_after_glibc(failure: Failure) -> bool:
+    """Return whether an earlier release has blamed a function of the C library."""
+    if failure.culprit is None or not failure.tool or failure.culprit.source:
+        return False
+    # Few runs have native failures, and importing the parsers would delay every start.
+    from fuzzfarm.harness.failures.native.stacks import GLIBC_FILE
+
+    return GLIBC_FILE.fullmatch(failure.culprit.file) is not None
 
 
 def _is_logged(failure: Failure) -> bool:

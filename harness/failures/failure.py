@@ -17,11 +17,12 @@ from types import CodeType, TracebackType
 from typing import Any
 
 from fuzzfarm.harness.failures import case_report, masking_note, ownership
+from fuzzfarm.harness.failures.constant_text import constant_text
 from fuzzfarm.harness.failures.demonstration import UNASSESSED, Demonstration
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.failures.native_stack import native_calls
-from fuzzfarm.harness.failures.statement import failing
+from fuzzfarm.harness.failures.statement import failing, literal, raises
 from fuzzfarm.harness.failures.suppressed import suppressed_by
 from fuzzfarm.targets.support.private_copies import usual_module
 from fuzzfarm.targets.toolkit import trial_evidence
@@ -63,6 +64,8 @@ _OPTIONAL = (
     "server",
     "culprit",
     "former",
+    "former_key",
+    "constant_text",
     "is_split_off",
     "evidence",
     "case",
@@ -113,6 +116,9 @@ class Failure:
     - `culprit`: the user's frame of a native failure, with its statement (see `native.blame`).
       Without a `tool`, it is the compiled function that the farm called (see `compiled_calls`).
     - `former`: the fingerprint of version 9, if it cannot be derived from the other fields.
+    - `former_key`: the key that an earlier release gave the violation, if that was another one.
+    - `constant_text`: the part of a raised message that comes from the code, if the first line of
+      the `raise` statement does not show it (see `constant_text`).
     - `is_split_off`: whether the IDs of older versions belong to another crash.
     - `evidence`: the facts of a cluster's failed trial, which `text` ends with.
     - `case`: the test and the test case, once a failure of a Hypothesis test has been replayed.
@@ -149,6 +155,8 @@ class Failure:
     call: case_report.CaseReport | None = None
     judgement: Judgement | None = None
     demonstration: Demonstration | None = None
+    former_key: str = ""
+    constant_text: str = ""
 
     @property
     def weakness(self) -> int:
@@ -214,6 +222,8 @@ def from_record(record: dict[str, Any]) -> Failure:
         server=str(record.get("server", "")),
         culprit=_frame(record["culprit"]) if "culprit" in record else None,
         former=str(record.get("former", "")),
+        former_key=str(record.get("former_key", "")),
+        constant_text=str(record.get("constant_text", "")),
         is_split_off=bool(record.get("is_split_off", False)),
         evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
         case=case_report.from_record(record["case"]) if "case" in record else None,
@@ -286,7 +296,7 @@ def _link(error: BaseException, via: str, seen: set[int], depth: int) -> Failure
     members: Sequence[BaseException] = ()
     if isinstance(error, BaseExceptionGroup) and depth < MAX_DEPTH:
         members = [one for one in error.exceptions[:MAX_MEMBERS] if id(one) not in seen]
-    return Failure(
+    link = Failure(
         kind=_kind(error),
         type=qualified(type(error)),
         message=_message(error),
@@ -294,7 +304,15 @@ def _link(error: BaseException, via: str, seen: set[int], depth: int) -> Failure
         frames=_frames(error),
         via=via,
         members=tuple(_describe(member, seen, depth + 1) for member in members),
+        former_key=error.former_key if isinstance(error, Violation) else "",
     )
+    statement = link.frames[-1].statement if link.frames else ""
+    if link.kind != "exception" or is_remote(link.type) or not raises(statement):
+        return link
+    if literal(statement)[:1].isalpha():
+        return link
+    text = constant_text(error, link.message, _entries(error))
+    return dataclasses.replace(link, constant_text=text)
 
 
 def _cause_or_context(error: BaseException) -> tuple[BaseException | None, str]:

@@ -55,7 +55,7 @@ from fuzzfarm.harness.failures.statement import (
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import original_name
 
-VERSION = 12
+VERSION = 13
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
@@ -73,6 +73,8 @@ Older crash IDs stay valid as aliases, so the differences between the versions m
   and PHP, and names an error in a database driver by the code that sent the query.
 - Version 11 names a failure in a helper of tests by the test that called it.
 - Version 12 names the end of a process by the compiled function that the farm called.
+- Version 13 takes only those words of a raised message that the code contains, and knows the former
+  keys of violations.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
@@ -120,8 +122,9 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the other fingerprints that versions 9 to 11 may have given this failure."""
-    lines = [failure.former or ("" if failure.tool else fingerprint(failure, own, 9))]
+    """Return the other fingerprints that versions 9 to 12 may have given this failure."""
+    lines = [*twelfth(failure, own)]
+    lines.append(failure.former or ("" if failure.tool else fingerprint(failure, own, 9)))
     if failure.application and (failure.server or not failure.former):
         lines.append(fingerprint(dataclasses.replace(failure, application=()), own))
     if not own and not failure.tool:
@@ -130,6 +133,20 @@ def ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
         lines.append(_RUST_TYPE.sub(".", failure.former))  # its builds had only line tables
     now = fingerprint(failure, own)
     return tuple(line for line in dict.fromkeys(lines) if line not in ("", now))
+
+
+def twelfth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the other fingerprints that the releases with version 12 gave this failure."""
+    lines: list[str] = []
+    if failure.tool:
+        # Few runs have native failures, and importing the parsers would delay every start.
+        from fuzzfarm.harness.failures.native_reports import named_after_glibc
+
+        if older := named_after_glibc(failure):
+            lines = [fingerprint(older, own), older.former]
+    elif any(link.former_key or link.constant_text for link in links(failure)):
+        lines = [fingerprint(failure, own, 12)]
+    return tuple(line for line in lines if line != fingerprint(failure, own))
 
 
 def _before_ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
@@ -203,7 +220,8 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Finger
     names = sieve.names(link.frames)
     found = FingerprintParts(link.kind, _type(link.type))
     if link.kind == "oracle":
-        return dataclasses.replace(found, place=_stated(link.about) or template(link.message)), ""
+        key = link.former_key if version < 13 and link.former_key else link.about
+        return dataclasses.replace(found, place=_stated(key) or template(link.message)), ""
     if link.kind == "leak":
         return dataclasses.replace(
             found, place=place((names or link.frames)[-1]), detail=link.about
@@ -278,7 +296,7 @@ def _of_statement(
     if library or any(step.dropped == ASSERTER for step in ours):
         return dataclasses.replace(found, place=function, detail=surroundings(statement).text)
     if raises(statement) or ours[-1].dropped == RAISER:
-        words = _leading_words(link.message, statement)
+        words = _leading_words(link, statement, version)
         return dataclasses.replace(
             found, place=module if words else function, detail=f"raise {words}".rstrip()
         )
@@ -326,15 +344,17 @@ def _stated(about: str) -> str:
     return " ".join(about.partition("\n")[0].split()).strip(_EDGES).lower()
 
 
-def _leading_words(message: str, statement: str) -> str:
+def _leading_words(link: Failure, statement: str, version: int) -> str:
     """Return the first words of a raised message that come from the program and not from the input.
 
-    A string literal in the statement is preferred. Otherwise the start of the message is used,
-    unless it is a single word, which may be an input.
+    A string literal in the statement is preferred, and then any other text of the code. A log shows
+    neither, so the start of its message is used, unless it is a single word, which may be an input.
     """
     words = template(literal(statement)).split()
-    if not words:
-        words = template(message).split()
+    if not words and version > 12 and link.constant_text not in ("", link.message):
+        words = template(link.constant_text).split()
+    elif not words:
+        words = template(link.message).split()
         words = words if len(words) > 1 else []
     return " ".join(words[:MAX_WORDS]).strip(_EDGES)
 

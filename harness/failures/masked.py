@@ -157,7 +157,7 @@ def with_part(failure: Failure, scope: Scope, split: str) -> Failure:
 
 
 def _lines(failure: Failure, scope: Scope) -> tuple[str, ...]:
-    if scope.owner:  # no older version gave an ID with an owner
+    if scope.owner:  # `attribution` decides which older IDs belong to an owner
         return (fingerprint(failure, scope.own),)
     return (fingerprint(failure, scope.own), *former(failure, scope.own))
 
@@ -207,6 +207,7 @@ def _stored(failure: Failure) -> Iterator[Failure]:
 def _outputs(failure: Failure) -> Iterator[str]:
     for link in _stored(failure):
         yield from (link.type, link.about, link.message, link.text, link.former)
+        yield from (link.former_key, link.constant_text)
         if link.judgement is not None:
             yield from (link.judgement.contract.shape, *link.judgement.calls)
         if link.demonstration is not None:
@@ -248,6 +249,8 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         judgement=failure.judgement and failure.judgement.with_texts(masker.text),
         demonstration=failure.demonstration and failure.demonstration.with_texts(masker.text),
         former=masker.text(failure.former),
+        former_key=masker.text(failure.former_key),
+        constant_text=masker.text(failure.constant_text),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),
         suppressed=failure.suppressed and _replaced(failure.suppressed, masker),

@@ -13,7 +13,7 @@ import dataclasses
 import functools
 import re
 import warnings
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 MAX_STATEMENT = 240
 """The maximum number of characters of a statement that are kept."""
@@ -158,13 +158,27 @@ def literal(statement: str) -> str:
     """Return the first string literal in the statement up to its first format placeholder, or "" if
     there is none.
     """
-    tree = parsed(statement.strip()[:MAX_STATEMENT])
-    for node in ast.walk(tree) if tree is not None else ():
-        match node:
-            case ast.Constant(value=str() as text):
-                if start := _PLACEHOLDER.split(text.strip(), maxsplit=1)[0].strip():
-                    return start
+    for text in _strings(statement.strip()[:MAX_STATEMENT]):
+        if start := constant_parts(text)[0].strip():
+            return start
     return ""
+
+
+def literals(statement: str) -> list[str]:
+    """Return the parts of a statement's string literals that lie between format placeholders."""
+    return [part.strip() for text in _strings(statement.strip()) for part in constant_parts(text)]
+
+
+def constant_parts(text: str) -> list[str]:
+    """Split a format string at its placeholders."""
+    return _PLACEHOLDER.split(text)
+
+
+def _strings(statement: str) -> Iterator[str]:
+    tree = parsed(statement)
+    for node in ast.walk(tree) if tree is not None else ():
+        if isinstance(node, ast.Constant) and isinstance(node.value, str):
+            yield node.value
 
 
 def shape(statement: str) -> Shape:

@@ -16,7 +16,7 @@ from fuzzfarm.harness.crashes.lifecycle import Trial, is_local
 from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.failures.fingerprint import former
+from fuzzfarm.harness.failures.fingerprint import former, twelfth
 from fuzzfarm.harness.jobs import replay_conditions
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
@@ -69,6 +69,8 @@ class ReplayCase:
             older = former(failure, ())
         elif failure and failure.application and self.crash:
             older = former(failure, self.crash.example.own)
+        elif failure and self.crash:
+            older = twelfth(failure, self.crash.example.own)
         # A fingerprint may contain a secret that only the replay has made known.
         exact = self.crash and exact_fingerprint(self.crash)
         lines = (outcome.fingerprint, *older)

@@ -24,6 +24,8 @@ class Violation(AssertionError):
       actual:   5
     """
 
+    former_key = ""
+    """The key under which an earlier release filed this failure. Its ID stays an alias."""
     rule = ""
     needs: tuple[str, ...] = ()
     broken: object = None

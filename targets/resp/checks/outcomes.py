@@ -59,11 +59,7 @@ def _require_frames(
                 values.require_no_data(frame.message, _joined(expected[index:]), value, style)
                 return
             if frame.demand not in VALID:
-                raise Violation(
-                    f"the parser returns a value for {frame.description}",
-                    f"{shown(frame.message.data)} gives {shown(value)}",
-                    key=_key_of_surplus(frame),
-                )
+                raise _surplus(frame, value)
             values.require_value(frame.message, value, style)
             signatures.require_declared(frame.message, value, features.returns, style)
     with rules.BYTES_USED:
@@ -77,14 +73,18 @@ def _require_frames(
         _require_reason([], outcome.error)
 
 
-def _key_of_surplus(frame: FrameDemand) -> str | None:
-    """Return the crash key for a value that a frame must not give, unless it is the summary."""
+def _surplus(frame: FrameDemand, value: object) -> Violation:
+    """Return the violation for a value that a frame must not give."""
+    summary = f"the parser returns a value for {frame.description}"
+    detail = f"{shown(frame.message.data)} gives {shown(value)}"
     if frame.rule is rules.WAITS:
-        return _BOUNDARY
-    # Its header alone shows the same missing limit. Small frames keep the key of stored crashes.
-    if frame.demand is Demand.REJECT and len(frame.message.data) > demands.MODEST.bulk:
-        return f"{_WAITS} {frame.description}"
-    return None
+        return Violation(summary, detail, key=_BOUNDARY)
+    if frame.demand is not Demand.REJECT or len(frame.message.data) <= demands.MODEST.bulk:
+        return Violation(summary, detail)
+    # The header of a large frame shows the same missing limit by itself.
+    violation = Violation(summary, detail, key=f"{_WAITS} {frame.description}")
+    violation.former_key = summary
+    return violation
 
 
 def _joined(frames: list[FrameDemand]) -> bytes:

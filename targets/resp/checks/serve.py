@@ -117,13 +117,17 @@ def _require(
             # The name of an unknown command is the input, which would give each its own crash ID.
             is_unknown = situation is Situation.UNKNOWN_COMMAND
             name = "an unknown command" if is_unknown else words[0].decode()
-            raise Violation(
+            violation = Violation(
                 f"serve: the reply to {name} is wrong",
                 f"command {words}"[:300],
                 expected="any error reply" if wanted is Error else wanted,
                 actual=reply,
                 facts=situation,
             )
+            if is_unknown:
+                sent = words[0].decode("utf-8", "replace")
+                violation.former_key = f"serve: the reply to {sent} is wrong"
+            raise violation
 
 
 def _replies(situation: Situation, sent: bytes) -> list[Frame]:
