@@ -106,8 +106,8 @@ class Features:
     linear: bool = feature(False, needs_python=True)
     max_bytes: int = feature(0)
     """The size above which it may begin to reject statements that it has accepted before."""
-    growth: float = feature(1.0)
-    """The factor by which a digest may be longer than its text, apart from a constant."""
+    growth: float = feature(0.0)
+    """The factor by which a digest may exceed its text, apart from a constant; 0 for any."""
     never_grows: bool = feature(False)
     """Whether a digest exceeds its text by a few characters at most, however it is written."""
     any_text: bool = feature(False)
@@ -186,7 +186,9 @@ class Implementation:
     """The operations by name. An input without option bytes runs the first."""
     digest: Digest | None = None
     """Returns the statement without its literals, or None after a documented error."""
-    features: Features = dataclasses.field(default_factory=lambda: Features(any_text=True))
+    features: Features = dataclasses.field(
+        default_factory=lambda: Features(any_text=True, growth=1)
+    )
     timed_as: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """For each operation that is superlinear by design, the one that `linear` times instead."""
     facts: Callable[[str], Facts | None] | None = None

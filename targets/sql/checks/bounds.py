@@ -1,4 +1,4 @@
-"""The `bounds` check: a digest exceeds the length of its statement by at most a constant."""
+"""The `bounds` check: a digest is no longer than the normalizer has declared."""
 
 from __future__ import annotations
 
@@ -43,8 +43,9 @@ def check(data: bytes, subject: Implementation) -> None:
                         f"and the text has {len(statement)}",
                         facts=Shorter(statement, len(statement) + SLACK),
                     )
-        with rules.BOUNDED:
-            _require_declared(statement, digest, subject.features.growth)
+        if subject.features.growth:
+            with rules.BOUNDED:
+                _require_declared(statement, digest, subject.features.growth)
         if resource.every > 1 and len(digest) <= len(text) and zlib.crc32(data) % REPEATED_ONE_IN:
             return
 

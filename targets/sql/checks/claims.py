@@ -9,6 +9,7 @@ from typing import Final
 from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.expectations import Digests
 from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim, Pair
+from fuzzfarm.targets.sql.inputs.promised_pairs import DEFINITIONS_PROMISE
 from fuzzfarm.targets.sql.interface import Digest, Features
 from fuzzfarm.targets.toolkit.contracts import REJECTED
 from fuzzfarm.targets.toolkit.notes import note
@@ -69,12 +70,15 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
 
 def _rule_for(pair: Pair, features: Features) -> Rule | None:
     """Return the pair's rule with the one declaration that it needs, or None if that is missing."""
-    if not pair.promise:
+    promise = pair.promise
+    if not promise and pair.first.startswith(("CREATE ", "ALTER ")):
+        promise = DEFINITIONS_PROMISE  # stored pairs are from when every normalizer owed these
+    if not promise:
         return _OWED[pair.claim]
-    declaration = features.declaration_of(pair.promise)
+    declaration = features.declaration_of(promise)
     if declaration is None:
         return None
-    rule = rules.OF_LISTS[pair.promise.partition(":")[0]]
+    rule = rules.OF_LISTS[promise.partition(":")[0]]
     return dataclasses.replace(rule, needs=(declaration,))
 
 

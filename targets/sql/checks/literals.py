@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks import any_text, claims, token_changes
+from fuzzfarm.targets.sql.checks import any_text, causes, claims, token_changes
 from fuzzfarm.targets.sql.inputs import pairs
-from fuzzfarm.targets.sql.interface import CASE, Implementation, read
+from fuzzfarm.targets.sql.interface import CASE, Digest, Features, Implementation, read
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if a digest shows a literal, or depends on the wrong things."""
     if subject.digest is None:
         return
-    features = subject.features
+    try:
+        _require(data, subject.digest, subject.features)
+    except Violation as violation:
+        symptom = violation
+    else:
+        return
+    raise causes.traced(symptom, subject.digest, subject.features)
+
+
+def _require(data: bytes, digest: Digest, features: Features) -> None:
     if pair := pairs.decode(data):
-        claims.require(pair, subject.digest, features)
+        claims.require(pair, digest, features)
         return
     if features.any_text:
-        any_text.require(data, subject.digest, features)
+        any_text.require(data, digest, features)
         if not (features.dialect or features.keeps_names or CASE in features.ignores):
             return  # the remaining changes of tokens are special cases of those just made
-    token_changes.require(read(data)[0], subject.digest, features)
+    token_changes.require(read(data)[0], digest, features)

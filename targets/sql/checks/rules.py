@@ -12,7 +12,7 @@ _DECLARED: Final = "the subject's declaration"
 ANSWERS: Final = Rule(
     "answers",
     "A statement gets a digest that is not empty, or a rejection, in a short time.",
-    _DIGESTS,
+    "the interface of the target",
 )
 HIDES_LITERALS: Final = Rule(
     "hides-literals",
@@ -33,8 +33,8 @@ KEEPS_TABLE: Final = Rule(
 )
 BOUNDED: Final = Rule(
     "bounded",
-    "A digest is at most a constant longer than its statement.",
-    "the purpose of a digest as a short key",
+    "A digest is at most the declared factor longer than its statement.",
+    _DECLARED,
     Severity.RESOURCES,
     needs=("growth",),
 )

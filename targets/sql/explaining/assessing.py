@@ -16,9 +16,9 @@ from fuzzfarm.targets.sql.checks.expectations import (
     Named,
     Source,
 )
+from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
 from fuzzfarm.targets.sql.explaining import leaks, validity
-from fuzzfarm.targets.sql.explaining.lexing import Lexer
 from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.inputs.pairs import Claim
 from fuzzfarm.targets.sql.inputs.promised_pairs import MALFORMED

@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.expectations import Digests
+from fuzzfarm.targets.sql.checks.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind, written
-from fuzzfarm.targets.sql.explaining.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.explaining.shrinking import SECRET, SECRET_NUMBER
 from fuzzfarm.targets.sql.inputs.pairs import WORD_MARKER, Claim
 

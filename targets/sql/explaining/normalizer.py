@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.sql.checks import needs
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, Digests, Shorter
+from fuzzfarm.targets.sql.checks.lexing import GAPS, LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
-from fuzzfarm.targets.sql.explaining import costs, leaks, needs
-from fuzzfarm.targets.sql.explaining.lexing import GAPS, LITERALS, Lexer
+from fuzzfarm.targets.sql.explaining import costs, leaks
 from fuzzfarm.targets.sql.explaining.shrinking import SECRET, SECRET_NUMBER, shrunk
 from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH, TABLE

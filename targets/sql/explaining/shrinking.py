@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.sql.checks.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
 from fuzzfarm.targets.sql.explaining import validity
-from fuzzfarm.targets.sql.explaining.lexing import LITERALS, Lexer
 
 SECRET: Final = "secret"
 SECRET_NUMBER: Final = "12345"

@@ -8,6 +8,7 @@ import traceback
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.sql.checks import needs
 from fuzzfarm.targets.sql.checks.expectations import (
     Answer,
     Attempt,
@@ -18,8 +19,8 @@ from fuzzfarm.targets.sql.checks.expectations import (
     Named,
     Source,
 )
-from fuzzfarm.targets.sql.explaining import costs, needs, sqlparse_helpers
-from fuzzfarm.targets.sql.explaining.lexing import Lexer
+from fuzzfarm.targets.sql.checks.lexing import Lexer
+from fuzzfarm.targets.sql.explaining import costs, sqlparse_helpers
 from fuzzfarm.targets.sql.explaining.shrinking import shrunk
 from fuzzfarm.targets.sql.explaining.sqlparse_helpers import SETTING
 from fuzzfarm.targets.sql.interface import Choices, Implementation

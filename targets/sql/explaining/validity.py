@@ -12,8 +12,8 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.sql.checks.lexing import GAPS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
-from fuzzfarm.targets.sql.explaining.lexing import GAPS, Lexer
 from fuzzfarm.targets.toolkit.explanations import InputClass
 
 LONGEST_USUAL: Final = 2000

@@ -55,10 +55,6 @@ STATEMENTS: Final = (
     "UPDATE t SET a = {}, b = {} WHERE b = {}",
     "VALUES ({})",
     "EXPLAIN SELECT a FROM t WHERE b = {}",
-    "CREATE TABLE v AS SELECT a FROM t WHERE b = {}",
-    "CREATE TABLE v (a TEXT DEFAULT {} CHECK (a <> {}))",
-    "CREATE VIEW v AS SELECT a FROM t WHERE b = {}",
-    "ALTER TABLE t ADD COLUMN d TEXT DEFAULT {}",
     "SELECT {}; SELECT {}",
 )
 BEYOND_SQLITE: Final = (

@@ -30,6 +30,14 @@ _VERBS: Final = (
     "UPDATE t SET a = 1 WHERE b = 2",
     "DELETE FROM t WHERE b = 1",
 )
+_DEFINITIONS: Final = (
+    "CREATE TABLE v AS SELECT a FROM t WHERE b = {}",
+    "CREATE TABLE v (a TEXT DEFAULT {} CHECK (a <> {}))",
+    "CREATE VIEW v AS SELECT a FROM t WHERE b = {}",
+    "ALTER TABLE t ADD COLUMN d TEXT DEFAULT {}",
+)
+"""The data definitions, whose values MySQL's digests hide and PostgreSQL's normalizer keeps."""
+DEFINITIONS_PROMISE: Final = "hides-in:mysql-statements"
 _WITHOUT_VALUES: Final = (
     "SELECT * FROM orders",
     "SELECT t.a FROM t WHERE b = c AND d <= e ORDER BY a DESC",
@@ -85,7 +93,9 @@ _PLACES: Final = {
         "SET @v = {}",
         "SHOW TABLES LIKE {}",
         "CREATE USER u IDENTIFIED BY {}",
-    ),
+        *_DEFINITIONS,
+    )
+    + _values(NUMBER, *_DEFINITIONS),
     "postgresql-statements": _values(
         STRING,
         "INSERT INTO t VALUES ({}) ON CONFLICT (a) DO UPDATE SET a = {} RETURNING a",

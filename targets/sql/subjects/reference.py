@@ -23,6 +23,7 @@ _FEATURES = Features(
     distinguishes=("comparisons", "arithmetic", "logic", "clauses", "joins", "subqueries"),
     idempotent=True,
     linear=True,
+    growth=1,
     never_grows=True,
     any_text=True,
 )

@@ -42,7 +42,7 @@ CAUGHT: dict[str, tuple[Check, bytes, str]] = {
     "tight-list-stays": (literals.check, b"a IN (1,2,3)", "another number of constants"),
     "quoted-names-vanish": (total.check, b"`a`", "leaves nothing"),
     "escape-ends-text": (literals.check, b"SELECT 'it\\'s'", "literals: "),
-    "exponent-leaks": (literals.check, b"SELECT 1e-5", "another number"),
+    "exponent-leaks": (literals.check, b"SELECT 1e-5", "given an exponent"),
     "hexadecimal-leaks": (literals.check, b"SELECT 0x1F", "literals: "),
 }
 

@@ -7,8 +7,8 @@ import types
 import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
+from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.explaining import validity
-from fuzzfarm.targets.sql.explaining.lexing import Lexer
 from fuzzfarm.targets.sql.inputs import owed_pairs, promised_pairs
 from fuzzfarm.targets.sql.inputs.owed_pairs import NUMBER, QUERY, STRING, hiding
 from fuzzfarm.targets.sql.interface import Features
@@ -144,7 +144,7 @@ def promised(name):
         (folds_outside_having, "literals", None, "", None),
         (digest, "idempotent", b"SELECT a FROM t WHERE b = 1", "idempotent", ()),
         (digest, "literals", b"SELECT '', 'x'", "", ("an empty string",)),
-        (grows, "bounds", b"SELECT 1", "", ()),
+        (grows, "bounds", b"SELECT 1", "growth=1", ()),
         (hashed, "idempotent", b"SELECT a FROM t WHERE b = 1", "idempotent", ()),
         (forgets_to_return, "total", b"SELECT f(a) FROM t", "", ("parentheses",)),
         (empties_deletions, "total", b"DELETE FROM t", "", ("the keyword DELETE",)),
@@ -173,7 +173,8 @@ def without_semicolon(sql):
 
 
 def test_a_long_digest_names_the_declaration_that_allows_it():
-    assert "if by design, declare growth = " in found_for(grows, "bounds", b"SELECT 1").expected
+    found = found_for(grows, "bounds", b"SELECT 1", "growth=1")
+    assert "if by design, declare growth = " in found.expected
 
 
 def test_a_leak_is_shown_with_a_secret_in_the_smallest_statement():

@@ -125,12 +125,12 @@ def test_a_correct_normalizer_passes(code, declarations):
 @pytest.mark.parametrize(
     ("code", "declarations", "key"),
     [
-        (no_exponents, "", "literals: the digest depends on a number"),
+        (no_exponents, "", "literals: the digest reveals a value in or after a number"),
         (no_doubled_quotes, "", "literals: the digest depends on a string"),
         (no_strings, "", "literals: the digest reveals a string"),
-        (grows, "", "bounds: the digest is longer than its text"),
+        (grows, "growth=1", "bounds: the digest is longer than its text"),
         (forgets_to_return, "", "total: the result is no string"),
-        (standard, "dialect=mysql", "literals: the digest depends on a string"),
+        (standard, "dialect=mysql", "literals: the digest reveals a value in or after a declared"),
         (mysql, "dialect=postgresql", "literals: the digest depends on a string"),
         (keeps_layout, "ignores=comments", "literals: the digest depends on a comment"),
         (keeps_layout, "ignores=whitespace", "literals: the digest depends on whitespace"),

@@ -98,7 +98,7 @@ WRONG = {
     "same-layout": (forgets_carriage_returns, ""),
     "same-folding": (folds_after_where, ""),
     "keeps-table": (only_the_verb, ""),
-    "bounded": (doubles, ""),
+    "bounded": (doubles, "growth=1"),
     "never-grows": (doubles, "never-grows&growth=2"),
     "ignores-comments": (minimal, "ignores=comments"),
     "ignores-whitespace": (minimal, "ignores=whitespace"),
@@ -172,7 +172,8 @@ def test_an_excuse_leaves_the_bug_visible(code, declarations, rule, excuse):
     ],
 )
 def test_a_leak_is_reported_as_one(code, key):
-    assert {violation.oracle for violation in violations(code)} == {key}
+    (found,) = {violation.oracle for violation in violations(code)}
+    assert found.startswith(f"{key}, given ")
 
 
 def test_a_name_that_equals_a_marker_is_no_leak():

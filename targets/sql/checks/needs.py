@@ -1,4 +1,4 @@
-"""Names the unusual things in a shrunken statement, by which findings are grouped."""
+"""Names the unusual things in a statement, by which failures are identified and grouped."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.sql.checks.lexing import GAPS
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
-from fuzzfarm.targets.sql.explaining.lexing import GAPS
 
 _ANY_COMMENT: Final = "a comment"
 _FORMS: Final = {
@@ -82,11 +82,19 @@ def forms(tokens: Sequence[Token]) -> tuple[str, ...]:
     return tuple(sorted(found))
 
 
+def all_forms(tokens: Sequence[Token]) -> set[str]:
+    """Return every unusual form that a token has, and not only the one that names it."""
+    return {form for token in tokens for form in _forms_of(token)}
+
+
 def _form(token: Token) -> str:
+    return next(_forms_of(token), "")
+
+
+def _forms_of(token: Token) -> Iterator[str]:
     for pattern, form in _FORMS.get(token.kind, {}).items():
         if re.search(pattern, token.text, re.DOTALL):
-            return form
-    return ""
+            yield form
 
 
 def constructs(tokens: Sequence[Token]) -> tuple[str, ...]:
