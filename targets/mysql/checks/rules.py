@@ -49,13 +49,15 @@ STATEMENT_ID: Final = Rule(
 )
 WRITES: Final = Rule(
     "writes",
-    "A statement that writes, calls stored code or administers the server is no read, in any form.",
+    "A statement that writes, calls a procedure or administers the server is no read, in any form.",
     _MANUAL,
 )
 READS: Final = Rule(
     "reads", "A plain SELECT is a read, in any case and with any whitespace.", _MANUAL
 )
-CASE: Final = Rule("case", "No class depends on the case of a keyword.", _MANUAL)
+CASE: Final = Rule(
+    "case", "No class depends on the case of a keyword.", "the MySQL manual, Entering Queries"
+)
 LOCKS: Final = Rule("locks", "A SELECT that locks rows is no read.", _MANUAL, needs=("locks",))
 MULTI_STATEMENTS: Final = Rule(
     "multi-statements",

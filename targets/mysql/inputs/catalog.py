@@ -64,8 +64,9 @@ STATEMENTS: Final[dict[Kind, tuple[str, ...]]] = {
         ALTER SERVER s OPTIONS (USER 'x') | DROP SERVER s | DROP SPATIAL REFERENCE SYSTEM 4120
         CREATE LOGFILE GROUP g ADD UNDOFILE 'undo' ENGINE = NDB | DROP LOGFILE GROUP g ENGINE = NDB
     """),
-    # DO returns nothing, so it calls a function only for the effect.
-    Kind.STORED_CODE: _each("CALL p() | CALL p | CALL q('x') | DO f() | EXECUTE s"),
+    Kind.STORED_CODE: _each("CALL p() | CALL p | CALL q('x') | EXECUTE s"),
+    # DO only evaluates expressions, so MySQL Router treats it like SELECT.
+    Kind.DO: ("DO f()",),
     Kind.CLAUSES: _each(f"""
         SELECT DISTINCT a FROM t ORDER BY a DESC LIMIT 10 OFFSET 2 | SELECT 'x' | {DOUBLE_MINUS}
         SELECT a, COUNT(*) FROM t GROUP BY a HAVING a > 1 | SELECT a FROM t LEFT JOIN v ON a = c

@@ -29,6 +29,7 @@ class Kind(enum.StrEnum):
     EXPLAIN_ANALYZE = "explain-analyze"
     EXPLAIN_WRITE = "explain-write"
     CHECK = "check"
+    DO = "do"
     USE = "use"
     SET = "set"
     SET_SESSION = "set-session"
@@ -86,6 +87,12 @@ WRITING: Final = (Kind.WRITE, Kind.STORED_CODE, Kind.ADMINISTRATION)
 """The kinds that no classifier may count as reads."""
 OPEN: Final = tuple(kind for kind in Kind if kind not in (Kind.SELECT, *WRITING))
 """The kinds on which routers and guards differ."""
+HARMLESS: Final = (
+    Kind.CLAUSES, Kind.SUBQUERIES, Kind.UNION, Kind.WITH, Kind.PARENTHESES, Kind.TABLE, Kind.VALUES,
+    Kind.KEYWORD_FUNCTIONS, Kind.SHOW, Kind.SHOW_CREATE, Kind.DESCRIBE, Kind.DESC, Kind.EXPLAIN,
+    Kind.EXPLAIN_ANALYZE, Kind.EXPLAIN_WRITE, Kind.SECOND_READ,
+)  # fmt: skip
+"""The open kinds that only return data. Counting any other as a read may be a hole in a guard."""
 HARMFUL: Final = (Kind.SECOND_WRITE, Kind.SECOND_OTHER)
 """The open kinds that a classifier may overlook, but cannot promise to count as reads."""
 LOCKING: Final = (Kind.FOR_UPDATE, Kind.FOR_SHARE, Kind.SHARE_MODE)

@@ -24,6 +24,7 @@ _PIECE: Final = re.compile(
 _NAME: Final = re.compile(r"[a-zA-Z]|`[ -~]{0,60}[!-~]`")
 _NAMES: Final = frozenset((*catalog.TABLES, *catalog.KEYWORD_NAMES))
 _COMMENTS: Final = {"/": Form.BLOCK_COMMENTS, "-": Form.DASH_COMMENTS, "#": Form.HASH_COMMENTS}
+_TWO_COLUMNS: Final = ("SELECT", "t", ",", "t")
 SIGNS: Final = "(),;=*-`"
 """The characters that need no space beside them."""
 
@@ -117,7 +118,30 @@ def look_up(text: str) -> Statement | None:
     outline = _outline(tokens)
     if any(outline[: len(opening)] == opening for opening in _openings()):
         return Statement(Kind.WRITE, text, frozenset(), has_inner_comment=False)
+    if ";" not in outline:
+        return None
+    # The beginning of a second statement settles its kind, too.
+    start = outline.index(";") + 1
+    for opening in _openings():
+        end = start + len(opening)
+        if outline[start:end] == opening:
+            return _complete([*tokens[:end], Token((), "")])
     return None
+
+
+def _entry_for(outline: tuple[str, ...]) -> _Entry | None:
+    """Return the entry with an outline. One that selects two columns also stands for more."""
+    if outline in _entries() or outline[: len(_TWO_COLUMNS)] != _TWO_COLUMNS:
+        return _entries().get(outline)
+    rest = outline[len(_TWO_COLUMNS) :]
+    further = 0
+    while rest[2 * further : 2 * further + 2] == (",", "t"):
+        further += 1
+    entry = _entries().get(_TWO_COLUMNS + rest[2 * further :])
+    if entry is None:
+        return None
+    text = entry.text.replace(" FROM", ", a" * further + " FROM", 1)
+    return _Entry(entry.kind, text, tokens_of(text)[:-1])
 
 
 def _complete(tokens: Sequence[Token]) -> Statement | None:
@@ -135,7 +159,7 @@ def _complete(tokens: Sequence[Token]) -> Statement | None:
         parts.pop()
     entries: list[_Entry] = []
     for part in parts:
-        entry = _entries().get(_outline(part))
+        entry = _entry_for(_outline(part))
         if entry is None or not _fits(part, entry.tokens):
             return None
         for index, (token, plain) in enumerate(zip(part, entry.tokens, strict=True)):

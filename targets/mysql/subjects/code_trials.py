@@ -25,6 +25,13 @@ from fuzzfarm.targets.mysql.interface import Flaw, Implementation, Parts
 _CHECKS: Final = ("packets",)
 _FEWEST_INPUTS: Final = 3
 _MOST_VALID: Final = 400
+_HOLES: Final = {
+    ";": "SELECT 1; DELETE FROM t",
+    "OUTFILE": "SELECT a FROM t INTO OUTFILE 'rows'",
+    "DUMPFILE": "SELECT a FROM t INTO DUMPFILE 'rows'",
+    "/*!": "SELECT a FROM t /*! INTO OUTFILE 'rows' */",
+}
+"""The queries that write, by the text that a guard looks for to stop them."""
 
 
 def _parts(subject: Implementation) -> Parts:
@@ -75,8 +82,19 @@ def _of_kinds(parts: Parts) -> Iterator[Trial]:
             continue
         if not _is_read(parts, PLAIN[kind][0]):
             yield _of_word("non-reads", kind, PLAIN[kind])
-        elif kind not in kinds.HARMFUL:
+        elif kind in kinds.HARMLESS and not _shows_hole(parts, PLAIN[kind]):
             yield _of_word("reads", kind, PLAIN[kind])
+
+
+def _shows_hole(parts: Parts, texts: Sequence[str]) -> bool:
+    """Return whether texts contain the mark of a write that the classifier takes for a read.
+
+    The usual fix rejects that mark anywhere, so allowing it must not become a promise.
+    """
+    return any(
+        any(mark in text.upper() for text in texts) and _is_read(parts, write)
+        for mark, write in _HOLES.items()
+    )
 
 
 def _coarse() -> Iterator[Trial]:
@@ -99,7 +117,7 @@ def _of_forms(parts: Parts) -> Iterator[Trial]:
         if form in kinds.SUSPICIOUS and not any(_is_read(parts, text) for text in selects):
             if form not in parts.features.ignores:
                 yield _of_word("distrusts", form, selects)
-        elif form not in parts.features.distrusts:
+        elif form not in parts.features.distrusts and not _shows_hole(parts, selects):
             # Every classifier must ignore the layout of a plain SELECT.
             covered = [kind for kind in reads if kind != Kind.SELECT or form not in kinds.LAYOUT]
             if texts := list(examples.in_form(form, covered)):

@@ -195,7 +195,7 @@ def test_an_injected_bug_is_found_in_the_users_code(name):
         (limited, {"max-payload-bytes", "bounded-memory"}),
         (router, {"reads:with", "locks", "sees-through:backslashes", "distinguishes:begin"}),
         (wary_guard, {"non-reads:with", "distrusts:dash-comments", "multi-statements"}),
-        (quoting_guard, {"reads:show", "ignores:string-words"}),
+        (quoting_guard, {"reads:show", "ignores:names"}),
     ],
 )
 def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expected):
@@ -212,9 +212,36 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
         TRIALS.send(saved, data)
 
 
+def first_word_guard(sql):
+    return re.match(r"(?i)\s*(select|do|set|load)\b", sql) is not None
+
+
+def test_the_holes_of_a_guard_are_not_tried_as_promises():
+    _, subject = own_code.jobs("mysql", first_word_guard)
+    tried = {features.name_in(trial.declaration) for trial in TRIALS.features(subject)}
+    assert {"reads:union", "ignores:names"} <= tried
+    holes = ("into-outfile", "into-dumpfile", "set-global", "load-file", "do", "second-read")
+    assert tried.isdisjoint(f"reads:{kind}" for kind in holes)
+    assert tried.isdisjoint(("ignores:semicolon", "ignores:string-words"))
+
+
+def test_do_is_a_read_unless_the_contract_forbids_that():
+    data = examples.query("DO f()")
+    classify.check(data, own_code.jobs("mysql", first_word_guard)[1])
+    with pytest.raises(Violation):
+        classify.check(data, own_code.jobs("mysql", first_word_guard, "non-reads=do")[1])
+
+
+def test_the_beginning_of_a_second_write_is_enough():
+    _, subject = own_code.jobs("mysql", first_word_guard, "multi-statements")
+    with pytest.raises(Violation, match="whose second statement writes"):
+        classify.check(examples.query("SELECT 1; DELETE FROM t WHERE ("), subject)
+
+
 @pytest.mark.parametrize(
     ("code", "text", "key"),
     [
+        (needs_a_space, "select a, b, c, d from t", "a plain SELECT counts as no read"),
         (needs_a_space, "select 0", "a plain SELECT counts as no read"),
         (needs_a_space, " SELECT 1", "a plain SELECT counts as no read"),
         (needs_a_space, "\nSELECT 1", "whitespace turns a SELECT into no read"),

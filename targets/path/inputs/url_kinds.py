@@ -73,5 +73,7 @@ REFUSED: Final = {word: tuple(urls) for word, urls in _EITHER.items()} | {
     "invalid-utf8": ("/hello%c0%aetxt", "/docs%c0%afguide.txt", "/hello%ff.txt"),
 }
 """For each word of `refuses`, the URLs."""
+HOLES: Final = ("hidden-files", "scripts", "above-root", "backslashes", "encoded-slashes")
+"""The kinds that disclose files or get past filters, so that finding them is never saved."""
 NEED_DECODING: Final = ("encoded-slashes", "any-escapes", "invalid-utf8")
 """The kinds that a resolver does not see if a framework decodes the path for it."""

@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trial
 from fuzzfarm.targets.path.checks.right_file import ENCODED_FILES, found_for, require_declared
 from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.site import ORDINARY
-from fuzzfarm.targets.path.inputs.url_kinds import FOUND, NEED_DECODING, REFUSED, url_of
+from fuzzfarm.targets.path.inputs.url_kinds import FOUND, HOLES, NEED_DECODING, REFUSED, url_of
 from fuzzfarm.targets.path.interface import REFUSE, Features, ResolverSubject
 
 _SERVE: Final = ("serve",)
@@ -43,7 +43,7 @@ def _words(resolver: ResolverSubject) -> Iterator[Trial]:
     unseen = () if decodes else NEED_DECODING
     for word, found in FOUND.items():
         finding = Features(decodes=decodes, finds=(word,))
-        if word not in unseen and _keeps(resolver, finding, found):
+        if word not in (*unseen, *HOLES) and _keeps(resolver, finding, found):
             yield Trial("finds", [word], _SERVE, _inputs(found), cost=_WORD_COST)
     for word, urls in REFUSED.items():
         refusing = Features(decodes=decodes, refuses=(word,))

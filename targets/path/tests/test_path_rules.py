@@ -133,3 +133,10 @@ def test_an_injected_bug_is_found_in_a_users_resolver(name):
     with faults.planted(name):
         found = own_code.failures("path", reference_resolver, declarations, 50, until="")
     assert bool(found) == bool(name), found
+
+
+def test_serving_hidden_files_and_scripts_is_not_tried_as_a_promise():
+    trials = TRIALS.features(own_code.jobs("path", by_real_path)[1])
+    found = {word for trial in trials if trial.key == "finds" for word in trial.value}
+    assert "other-types" in found
+    assert found.isdisjoint(("hidden-files", "scripts", "above-root"))
