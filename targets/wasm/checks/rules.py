@@ -34,7 +34,10 @@ SPELLINGS: Final = Rule(
     _SPECIFICATION,
 )
 ENDS: Final = Rule(
-    "ends", "A loader that returns an iterator comes to an end.", _SPECIFICATION, Severity.RESOURCES
+    "ends",
+    "A loader that returns an iterator comes to an end.",
+    "the interface of the target",
+    Severity.RESOURCES,
 )
 REJECTS: Final = Rule(
     "rejects",

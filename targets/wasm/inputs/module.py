@@ -129,6 +129,8 @@ class Body:
 
     locals: tuple[tuple[int, str], ...]
     code: tuple[Instruction, ...]
+    pads_table_index: bool = dataclasses.field(default=False, compare=False)
+    """Whether a table index has several bytes. Before reference types, it was the single byte 0."""
 
 
 @dataclasses.dataclass(slots=True)

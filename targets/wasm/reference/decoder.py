@@ -199,7 +199,7 @@ def _body(reader: Reader) -> Body:
     if inner.at != end:
         raise Invalid("body is longer than its code")
     reader.at = end
-    return Body(tuple(runs), code)
+    return Body(tuple(runs), code, inner.pads_table_index)
 
 
 def _data(reader: Reader) -> Data:

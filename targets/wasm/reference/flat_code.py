@@ -36,3 +36,5 @@ class Flat:
     signature: Signature
     locals: str
     code: tuple[tuple[Any, ...], ...]
+    mixes_labels: bool = False
+    """Whether the labels of a `br_table` differ in their types, which version 1 forbids."""

@@ -33,13 +33,14 @@ class Reader:
     `lenient` names a rule to skip. Only injected bugs set it.
     """
 
-    __slots__ = ("at", "data", "end", "lenient")
+    __slots__ = ("at", "data", "end", "lenient", "pads_table_index")
 
     def __init__(self, data: bytes, at: int = 0, end: int | None = None, lenient: str = "") -> None:
         self.data = data
         self.at = at
         self.end = len(data) if end is None else end
         self.lenient = lenient
+        self.pads_table_index = False
 
     def byte(self) -> int:
         """Read one byte."""
@@ -224,10 +225,19 @@ class Reader:
 
     _label = _func = _local = _global = _table = _data = _elem = _index
 
-    def _two(self) -> tuple[int, int]:
-        return self.u32(), self.u32()
+    def _table_index(self) -> int:
+        start = self.at
+        index = self.u32()
+        self.pads_table_index |= self.at > start + 1
+        return index
 
-    _type_table = _elem_table = _tables = _two
+    def _type_table(self) -> tuple[int, int]:
+        return self.u32(), self._table_index()
+
+    _elem_table = _type_table
+
+    def _tables(self) -> tuple[int, int]:
+        return self._table_index(), self._table_index()
 
     def _block(self) -> tuple[str | int]:
         if self.at < self.end and self.data[self.at] == 0x40:

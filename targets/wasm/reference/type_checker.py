@@ -51,13 +51,13 @@ def body(context: Context, signature: Signature, found: Body) -> Flat:
     typer = _Typer(context, signature, signature.params + locals_)
     for instruction in found.code:
         typer.step(instruction)
-    return Flat(signature, locals_, tuple(typer.code))
+    return Flat(signature, locals_, tuple(typer.code), typer.mixes_labels)
 
 
 class _Typer:
     """The operand and control stacks of the validation algorithm, and the flat code so far."""
 
-    __slots__ = ("code", "context", "frames", "locals", "results", "stack")
+    __slots__ = ("code", "context", "frames", "locals", "mixes_labels", "results", "stack")
 
     def __init__(self, context: Context, signature: Signature, locals_: str) -> None:
         self.context = context
@@ -66,6 +66,7 @@ class _Typer:
         self.stack: list[str] = []
         self.code: list[tuple[Any, ...]] = []
         self.frames: list[_Frame] = []
+        self.mixes_labels = False
         self.open(BLOCK, "", signature.results)
 
     def step(self, instruction: Instruction) -> None:
@@ -150,7 +151,7 @@ class _Typer:
         if len(self.stack) == frame.height:
             if not frame.unreachable:
                 raise Invalid(f"type mismatch: {what}")
-            return wanted or "?"
+            return "?"
         have = self.stack.pop()
         if wanted and wanted != "?" and have not in ("?", wanted):
             raise Invalid(f"type mismatch: {what}")
@@ -269,6 +270,7 @@ def _br_table(typer: _Typer, instruction: Instruction) -> None:
         types = typer.frame(depth).label_types()
         if len(types) != arity:
             raise Invalid("type mismatch: br_table")
+        typer.mixes_labels |= types != default.label_types()
         have = [typer.pop(letter, "br_table") for letter in reversed(types)]
         typer.stack.extend(reversed(have))
     typer.pops(default.label_types(), "br_table")

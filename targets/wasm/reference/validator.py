@@ -8,6 +8,7 @@ own limits.
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.wasm.inputs.module import (
@@ -87,7 +88,7 @@ def validate(module: Module) -> Checked:
         body(context, types[index], found)
         for index, found in zip(module.functions, module.bodies, strict=True)
     )
-    return Checked(module, context, functions, _features(module, context))
+    return Checked(module, context, functions, _features(module, context, functions))
 
 
 def _require_sizes(module: Module) -> None:
@@ -187,11 +188,11 @@ def _data(module: Module, context: Context, imported: int, declared: set[int]) -
             _constant(segment.offset, "i", context, imported, declared)
 
 
-def _features(module: Module, context: Context) -> frozenset[str]:
+def _features(module: Module, context: Context, functions: Sequence[Flat]) -> frozenset[str]:
     found = {
         proposal_of(code) for body in module.bodies for code in {item[0] for item in body.code}
     }
-    blocks = (item[1] for body in module.bodies for item in body.code if 2 <= item[0] <= 4)
+    blocks = [item[1] for body in module.bodies for item in body.code if 2 <= item[0] <= 4]
     if any(isinstance(block, int) for block in blocks) or any(
         len(signature.results) > 1 for signature in module.types
     ):
@@ -199,6 +200,7 @@ def _features(module: Module, context: Context) -> frozenset[str]:
     letters = "".join(
         [*(signature.params + signature.results for signature in module.types),
          *(item.type for item in context.globals),
+         *(block for block in blocks if isinstance(block, str)),
          *(letter for body in module.bodies for _, letter in body.locals)]
     )  # fmt: skip
     if "V" in letters:
@@ -207,6 +209,10 @@ def _features(module: Module, context: Context) -> frozenset[str]:
     if "r" in letters or "x" in letters or len(tables) > 1 or any(t.type == "x" for t in tables):
         found.add("reference-types")
     if any(segment.flag & 5 or segment.flag == 2 for segment in module.elements):
+        found.add("reference-types")
+    if any(body.pads_table_index for body in module.bodies):
+        found.add("reference-types")
+    if any(function.mixes_labels for function in functions):
         found.add("reference-types")
     if any(segment.flag for segment in module.data) or module.data_count is not None:
         found.add("bulk-memory")
