@@ -13,7 +13,9 @@ ANSWERS: Final = Rule(
     "answers", "Each call answers as a dictionary with deadlines would.", _COMMANDS
 )
 HAS_ROOM: Final = Rule(
-    "has-room", "A write is not rejected if a new store takes twice as much data.", _COMMANDS
+    "has-room",
+    "A write is not rejected if a new store takes twice as much data.",
+    "the resource bounds of this target",
 )
 CAPACITY: Final = Rule(
     "capacity",

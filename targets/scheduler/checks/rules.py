@@ -7,9 +7,10 @@ from typing import Final
 from fuzzfarm.targets.toolkit.rules import Rule
 
 _CRONTAB: Final = "crontab(5)"
+_JOBS: Final = "crontab(5), and the interface of the target for other kinds of jobs"
 _DECLARED: Final = "the subject's declaration"
 
-ACCEPTS: Final = Rule("accepts", "A valid expression or call is not rejected.", _CRONTAB)
+ACCEPTS: Final = Rule("accepts", "A valid expression or call is not rejected.", _JOBS)
 NEXT_TIME: Final = Rule(
     "next-time",
     "The next time is the first match after the given one.",
@@ -19,19 +20,23 @@ NEXT_TIME: Final = Rule(
 RUNS: Final = Rule(
     "runs",
     "A job runs once when it is due, and at no other time.",
-    _CRONTAB,
+    _JOBS,
     needs=("weekday-zero",),
 )
 TIMERS: Final = Rule(
     "timers",
     "A scheduler with timers runs a job soon after it is due.",
-    _CRONTAB,
+    "the interface of the target",
     needs=("grace", "weekday-zero"),
 )
 IMPOSSIBLE: Final = Rule(
     "impossible", "An expression that matches no day is rejected, or never due.", _CRONTAB
 )
-INACTIVE: Final = Rule("inactive", "A removed or paused job does not run.", _CRONTAB)
+INACTIVE: Final = Rule(
+    "inactive",
+    "A removed or paused job does not run.",
+    "APScheduler's user guide, on removing and pausing schedules",
+)
 LATE_TICKS: Final = Rule(
     "late-ticks",
     "A late tick treats the missed runs by the declared policy.",
