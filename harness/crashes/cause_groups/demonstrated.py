@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, Trait, ids, sharing
+from fuzzfarm.harness.crashes.cause_groups.locations import site_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.targets.toolkit.explanations import InputClass
@@ -21,6 +22,8 @@ def has_fields(crash: Crash) -> bool:
     demonstration = crash.example.failure.demonstration
     if demonstration is None or not demonstration.rule:
         return False
+    if crash.kind == "oracle" and site_of(crash) is not None:
+        return False  # it only rewords an accidental exception, which its line identifies
     return bool(demonstration.function) or demonstration.severity is Severity.LENIENCY
 
 

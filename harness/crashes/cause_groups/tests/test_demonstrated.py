@@ -52,6 +52,17 @@ def partition(home, crashes):
     return sorted(sorted(crashes.index(member) for member in group.members) for group in groups)
 
 
+def test_violations_that_reword_one_exception_join_its_group(home):
+    plain = error("IndexError", 7, MALFORMED)
+
+    def reworded(key):
+        failure = wrong(key, key, input_class=MALFORMED).example.failure
+        return crash(dataclasses.replace(failure, suppressed=plain.example.failure))
+
+    crashes = [plain, reworded("in a bracket"), reworded("in a filter"), wrong("another value")]
+    assert partition(home, crashes) == [[0, 1, 2], [3]]
+
+
 def test_a_need_that_the_summary_names_is_not_repeated():
     needs = ("a null", "a set", "a map")
     shown = Demonstration(input_class=VALID, summary="it accepts a null", needs=needs)
