@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import sys
+import sysconfig
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
@@ -16,9 +17,13 @@ class Dependencies(MetadataHookInterface):
     """The dependencies in pyproject.toml that can be installed on the machine of the build."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Set the dependencies. Leave out those that need glibc if this is a Linux without it."""
+        """Set the dependencies, without those that have no wheel for this C library or build."""
         has_glibc = any(tag.startswith("manylinux") for tag in platform_tags())
-        omitted = self.config["glibc-only"] if sys.platform == "linux" and not has_glibc else ()
+        omitted = []
+        if sys.platform == "linux" and not has_glibc:
+            omitted += self.config["glibc-only"]
+        if sysconfig.get_config_var("Py_GIL_DISABLED"):
+            omitted += self.config["gil-only"]
         listed = self.config["dependencies"]
         metadata["dependencies"] = [one for one in listed if Requirement(one).name not in omitted]
 

@@ -85,7 +85,7 @@ def _extras_of(item: Selected) -> Iterator[str]:
         yield _EXTRAS[str(item.check.engine_requires)]
     # The project has to install what its own code requires.
     is_built_in = item.found.built_in and item.subject.described is None
-    if item.found.name in USE_OPTIONAL_PACKAGES:
+    if is_built_in and item.found.name in USE_OPTIONAL_PACKAGES:
         yield "subjects"
     for requirement in check_requirements(item.subject):
         if requirement in _EXTRAS:

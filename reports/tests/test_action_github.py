@@ -94,6 +94,7 @@ def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> N
         ("hunt", "resp:parse", set()),
         ("hunt", "kv:wire", {"wire", "subjects"}),
         ("hunt", "kv:agree", {"subjects"}),
+        ("hunt", "kv@shelf:Shelf", set()),
         ("hunt", "api@reference sql@sqlglot", {"api", "subjects"}),
         ("hunt", "resp:parse --distribute local", {"distributed"}),
         ("gate", "shop:app", {"api"}),
@@ -102,6 +103,7 @@ def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> N
 )
 def test_extras_are_installed_only_on_demand(mode, select, needed, tmp_path, monkeypatch) -> None:
     (tmp_path / "shop.py").write_text(APPLICATION["shop.py"])
+    (tmp_path / "shelf.py").write_text("class Shelf(dict): ...")
     settings = '[tool.fuzzfarm.servers.shop]\ntarget = "api"\napp = "shop:app"\n'
     (tmp_path / "pyproject.toml").write_text(settings)
     monkeypatch.chdir(tmp_path)
