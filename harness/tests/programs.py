@@ -208,10 +208,15 @@ def empty_project(folder, language):
         (project / name).write_text(text)
     project.mkdir(exist_ok=True)
     git(project, "init", "--initial-branch", "main")
+    return Farm(folder / "home", project, variables=toolchain_variables())
+
+
+def toolchain_variables():
+    """Return the variables with which the compilers work offline."""
     # rustup and Go's cache live in the home folder.
     kept = ("HOME", "RUSTUP_HOME", "CARGO_HOME", "GOCACHE", "GOROOT")
     variables = {name: os.environ[name] for name in kept if name in os.environ}
-    return Farm(folder / "home", project, variables={**variables, "GOPROXY": "off"})
+    return {**variables, "GOPROXY": "off"}
 
 
 def project_of(folder, library):
