@@ -35,6 +35,13 @@ _WITHOUT_SUBJECT: Final = re.compile(r"fuzzfarm\.targets\.\w+\.(checks|inputs|re
 """The packages of a target that can reach the subject only through an argument."""
 _OF_VALUES: Final = (LookupError, ValueError, ArithmeticError, struct.error)
 """The errors that an unforeseen value causes. A result of the wrong type causes others."""
+_OF_PROGRAMMING: Final = (
+    AssertionError, AttributeError, IndexError, KeyError, NameError, SyntaxError, TypeError,
+    UnboundLocalError,
+)  # fmt: skip
+_CALLS_SUBJECT: Final = re.compile(r"\.(callee|reference|tests)(\.|$)")
+SCRIPT_FILE: Final = "<finding>"
+"""The file name under which the calls of a finding are run."""
 _CONVERSION: Final = re.compile(r"(int|str|repr)\([^()]*\)")
 _MAY_RUN_SUBJECT: Final = ("CALL", "PRECALL", "FOR_ITER", "SEND", "RAISE", "RERAISE")
 """The beginnings of the names of the instructions that may pass on a C extension's error."""
@@ -69,6 +76,32 @@ def check_error(error: BaseException, own: tuple[str, ...]) -> CheckError | None
     if calls[-1] is entries[-1] and _is_of_last_call(error, calls):
         return _described(error, calls, calls[-1])
     return None
+
+
+def own_error(error: BaseException) -> CheckError | None:
+    """Describe a programming error that has not passed through any call to the code under test.
+
+    This is for the work around a check, such as samples and explanations. The user's compiled
+    code has no frames, but every call to it has the frame of `callee.applied`.
+    """
+    if type(error) not in _OF_PROGRAMMING:
+        return None
+    entries = [*_entries(error)]
+    calls = [entry for entry in entries if _module(entry).startswith("fuzzfarm.")]
+    if not calls or any(_may_be_of_subject(entry) for entry in entries):
+        return None
+    # The standard library raises for a wrong name in the settings, but not for a wrong script.
+    if calls[-1] is not entries[-1] and type(error) not in (NameError, SyntaxError):
+        return None
+    return _described(error, calls, calls[-1])
+
+
+def _may_be_of_subject(entry: TracebackType) -> bool:
+    module = _module(entry)
+    if module.startswith("fuzzfarm."):
+        return _CALLS_SUBJECT.search(module) is not None
+    file = entry.tb_frame.f_code.co_filename
+    return file != SCRIPT_FILE and not is_standard(module, file)
 
 
 def _subject_is_shallow(entries: Sequence[TracebackType], own: tuple[str, ...]) -> bool:

@@ -54,6 +54,8 @@ class Demonstration:
     changed: SourceLine | None = None
     """The most suspicious line of the gate's change that the calls execute."""
     test: RegressionTest | None = None
+    own_error: tuple[str, ...] = ()
+    """The name and the details of a bug in fuzzfarm that has cut the demonstration short."""
 
     @property
     def weakness(self) -> int:
@@ -144,6 +146,7 @@ class Demonstration:
             suspect=_line(record["suspect"]) if record["suspect"] else None,
             changed=_line(record["changed"]) if record["changed"] else None,
             test=_test(record["test"]) if record["test"] else None,
+            own_error=tuple(map(str, record.get("own_error", ()))),
         )
 
 

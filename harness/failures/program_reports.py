@@ -42,8 +42,12 @@ def _failure(
         # Each statement of a loop that fills the memory is as likely to be interrupted.
         culprit = found.culprit and dataclasses.replace(found.culprit, statement="")
         found = dataclasses.replace(found, culprit=culprit)
-    else:
+    elif cause is Cause.DIED:
         found = _of_death(code, outputs[0])
+    else:
+        kind = "huge reply" if cause is Cause.HUGE_REPLY else "malformed reply"
+        reply = " ".join(outputs[0].split()[:4])  # it names the operation, and then the input
+        found = report.failure(report.PROGRAM, kind, outputs[0], (), reply)
     text = f"{cause.value}\n{outputs[0].strip()[: MAX_TEXT // 2]}\n"
     return dataclasses.replace(found, text=text, server=cause.value)
 

@@ -13,11 +13,10 @@ from fuzzfarm.harness.failures.masked import remember
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
-from fuzzfarm.harness.support.exit_status import BrokenCheckError
 from fuzzfarm.harness.workers.protocol.case_log import CaseLog
 from fuzzfarm.harness.workers.protocol.outlines import Outline
 from fuzzfarm.targets.support import deadlines
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import BrokenCheckError, FarmError, MissingError
 from fuzzfarm.targets.toolkit.caveats import Caveat
 
 START_LIMIT_S = deadlines.scaled(60.0)

@@ -36,7 +36,7 @@ STALLED_SHARE = 0.2
 
 Each such call takes up to a second, so that a gate would reach its time limit without a verdict.
 """
-_STALLS = (Cause.HANG.value, Cause.MEMORY.value)
+_STALLS = (Cause.HANG.value, Cause.MEMORY.value, Cause.HUGE_REPLY.value)
 
 
 class FailureIntake:

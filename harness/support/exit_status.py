@@ -44,12 +44,6 @@ class InternalError(Exception):
     """A child process hit a bug in fuzzfarm. The message is the child's traceback."""
 
 
-class BrokenCheckError(FarmError):
-    """A built-in check has failed on one input by its own fault. Other inputs can still be run."""
-
-    exit_code = BROKEN
-
-
 def is_full(error: Exception) -> bool:
     """Return whether the error, or the child's error that it wraps, means that the disk is full."""
     last = str(error).rstrip().rpartition("\n")[2]

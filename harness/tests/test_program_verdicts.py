@@ -163,8 +163,7 @@ def scripted(tmp_path, *, greeting="fuzzfarm 1 python normalize", reply="''", af
     ("options", "message"),
     [
         pytest.param({"reply": "'fine'"}, "begins with 'fine'", id="malformed"),
-        pytest.param({"reply": "'ok sz'", "after": 20}, "the word 'sz'", id="late"),
-        pytest.param({"reply": "'ok x' + '00' * 60_000_000"}, "more than 96 MiB", id="oversized"),
+        pytest.param({"reply": "'error s21'", "after": 20}, "cannot answer", id="late"),
         pytest.param({"greeting": "fuzzfarm 2 c normalize"}, "protocol version 2", id="version"),
         pytest.param({"greeting": "fuzzfarm 1 c parse"}, "needs normalize", id="operation"),
         pytest.param({"keys": "linear = true"}, "only Python code", id="feature"),
@@ -178,6 +177,21 @@ def test_a_mistake_gives_one_clear_error_and_no_crash(tmp_path, options, message
     assert (done.code, farm.crashes, "Traceback" in output) == (2, {}, False), output
     assert message in output
     assert done.stdout.count(message) <= 1
+
+
+@pytest.mark.parametrize(
+    ("reply", "title"),
+    [("'ok sz'", "malformed reply"), ("'ok x' + '00' * 60_000_000", "huge reply")],
+)
+def test_an_unreadable_reply_to_one_input_is_a_crash_with_its_call(tmp_path, reply, title):
+    usual = "'ok s' + b'select a from t'.hex()"
+    farm = scripted(tmp_path, reply=f"{reply} if b'RARE'.hex() in line else {usual}")
+    (tmp_path / "seeds").mkdir()
+    (tmp_path / "seeds" / "rare").write_text("SELECT RARE")
+    done = farm.fuzz("run", "sql:total", "--seeds", "seeds", "--executions", "1", "--jobs", "1")
+    assert (done.code, len(farm.crashes)) == (1, 1), done.stdout + done.stderr
+    assert title in done.stdout
+    assert 'normalize("SELECT RARE")' in done.stdout
 
 
 @pytest.mark.parametrize(

@@ -7,9 +7,11 @@ import dataclasses
 import os
 import random
 import sys
+import traceback
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
+from fuzzfarm.harness.failures.check_errors import own_error
 from fuzzfarm.harness.workers import detectors, forks, limits, servers, uncaught_errors
 from fuzzfarm.harness.workers.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, Hooks
@@ -20,7 +22,7 @@ from fuzzfarm.harness.workers.protocol.messages import Limits
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject, target_of
 from fuzzfarm.targets.support import farm_packages, old_names, user_cache
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import BrokenCheckError, FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
@@ -234,8 +236,13 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     """Call the subject's adapter and return its result. Raise FarmError if it fails."""
     make = cast("Callable[..., Any]", load(subject.adapter, where))
     given = argument if subject.described is None else subject.described.settings
+
+    def adapt() -> Any:
+        return awaiting.made(make(given) if subject.argument else make())
+
     try:
-        adapter = awaiting.made(make(given) if subject.argument else make())
+        with _guard_of_samples(subject, adapt):
+            adapter = adapt()
     except (FarmError, BrokenSampleError):
         raise
     except ModuleNotFoundError as error:
@@ -247,11 +254,28 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
             f"{where} needs module {error.name}, which is not installed: {command}"
         ) from error
     except Exception as error:  # the user needs one line, not a traceback
+        if subject.of_target and (found := own_error(error)):
+            traceback.print_exc()
+            raise BrokenCheckError(f"{found.name}: {found.detail}") from error
         raise FarmError(
             f"{where} could not be created: {type(error).__name__}: {error}; see {subject.adapter}"
         ) from error
     uncaught_errors.listen()
     return adapter
+
+
+def _guard_of_samples(
+    subject: Subject, adapt: Callable[[], object]
+) -> contextlib.AbstractContextManager[None]:
+    """Return the context in which the samples of the user's Python code cannot end this process."""
+    if not subject.of_target or subject.described is None:
+        return contextlib.nullcontext()
+    from fuzzfarm.harness.workers import fatal_samples  # other subjects start without these
+    from fuzzfarm.targets.toolkit.program.settings import in_record
+
+    if in_record(subject.described.settings) is not None:
+        return contextlib.nullcontext()
+    return fatal_samples.guarded(subject.described.settings, adapt)
 
 
 def _never(_data: bytes, _subject: Any) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeGuard
 from fuzzfarm.harness.failures.failure import Failure, from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets.support.web_applications import attribution_of
+from fuzzfarm.targets.toolkit.calls import ProcessEndedError
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
@@ -67,6 +68,8 @@ def is_undecided(error: BaseException | None) -> bool:
 
 def failure_of(error: BaseException) -> Failure:
     """Return the failure for an exception. A server's is named by the server's own report."""
+    if isinstance(error, ProcessEndedError) and isinstance(error.failure, Failure):
+        return error.failure
     if is_program_crash(error):
         from fuzzfarm.harness.failures.program_reports import failure_of_crash
 

@@ -56,3 +56,9 @@ def summary(error: BaseException) -> str:
         elif str(error):
             text += f": {one_line(error)}"
     return text[:LONGEST_SUMMARY]
+
+
+class BrokenCheckError(FarmError):
+    """A built-in check has failed on one input by its own fault. Other inputs can still be run."""
+
+    exit_code = 70

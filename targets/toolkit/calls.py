@@ -71,10 +71,14 @@ class Call:
         """Return that line with each long value cut."""
         return self._text(_cut)
 
-    def _text(self, show: Callable[[object], str]) -> str:
+    def without_outcome(self, show: Callable[[object], str] = shown) -> str:
+        """Return the operation with its arguments."""
         words = [show(argument) for argument in self.arguments]
         words += (f"{name}={show(value)}" for name, value in self.keywords.items())
-        text = f"{self.operation}({', '.join(words)}) {self.ending} {show(self.value)}"
+        return without_addresses(f"{self.operation}({', '.join(words)})")
+
+    def _text(self, show: Callable[[object], str]) -> str:
+        text = f"{self.without_outcome(show)} {self.ending} {show(self.value)}"
         if self.time_s is not None:
             text = f"at {self.time_s:g} s: {text}"
         return without_addresses(text)
@@ -109,3 +113,42 @@ def recording(most: int = MOST_CALLS) -> Iterator[collections.deque[Call]]:
         yield recordings[-1]
     finally:
         recordings.pop()
+
+
+listeners: Final[list[Callable[[Call], object]]] = []
+"""The functions that receive each call just before it begins."""
+
+
+@contextlib.contextmanager
+def announcing(listener: Callable[[Call], object]) -> Iterator[None]:
+    """Pass each call to a listener within this context, before the call begins."""
+    listeners.append(listener)
+    try:
+        yield
+    finally:
+        listeners.remove(listener)
+
+
+class FatalCall(BaseException):
+    """A call is not made, because it has ended another process or has never returned there.
+
+    It is no Exception, so that the search for a shape does not catch it.
+    """
+
+    def __init__(self, call: Call, failure: object, cause: str, *, is_first: bool) -> None:
+        super().__init__(cause)
+        self.error = ProcessEndedError(failure, cause)
+        self.is_hang = cause == "Hang"
+        self.is_first = is_first
+        """Whether the code has not answered any call before."""
+        earlier = recordings[-1] if recordings else ()
+        self.calls = [*earlier, call.ended(Ending.EXCEPTION, self.error)]
+        """The recorded calls up to this one."""
+
+
+class ProcessEndedError(Exception):
+    """The stand-in for the end of another process. `failure` is the harness's record of that."""
+
+    def __init__(self, failure: object, cause: str) -> None:
+        super().__init__(cause)
+        self.failure = failure

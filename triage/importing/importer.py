@@ -16,9 +16,9 @@ from fuzzfarm.harness.crashes.store import DamagedCrash, advice, bring_up_to_dat
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replay_cases import occurrence, replaying
-from fuzzfarm.harness.support.exit_status import BrokenCheckError
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.errors import BrokenCheckError
 from fuzzfarm.triage.importing import logs, stored
 from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import Budget, ImportedFile, RefusedError, SkippedItem

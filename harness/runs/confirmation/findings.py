@@ -48,6 +48,7 @@ from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, ReplayPurpose, S
 from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.failure_recorder import recorded_values
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
 
@@ -328,6 +329,10 @@ class Findings:
                 continue
             for report in self.earlier.judge(verdict):
                 yield suspect.job, report
+            shown = verdict.failure.demonstration
+            if verdict.tries and shown is not None and shown.own_error:
+                name, detail = shown.own_error
+                yield suspect.job, Evidence(Owed.CHECK, (name,), False, detail)
             is_open = not verdict.tries and suspect.failure is not UNSEEN
             if suspect.regression and not verdict.failed and not is_open:
                 continue

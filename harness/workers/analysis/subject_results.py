@@ -18,7 +18,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcr
 from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
 from fuzzfarm.targets.toolkit import calls
-from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.references import load
 
 MUTATIONS: Final = 600
@@ -98,7 +98,7 @@ class SubjectResults:
                 result["has_failed"] = result["hangs"] = True
             except ProgramCrash as crash:
                 result["has_failed"] = True
-                result["hangs"] = crash.cause is not Cause.DIED
+                result["hangs"] = crash.cause.is_limit
             except Exception:  # the recorded calls show any error of the code
                 result["has_failed"] = True
 

@@ -5,12 +5,14 @@ from __future__ import annotations
 import ast
 import contextlib
 import pathlib
+import sys
 import textwrap
 import traceback
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NoReturn, TypeVar
 
+from fuzzfarm.harness.failures.check_errors import SCRIPT_FILE
 from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.harness.workers.demonstrating import sources
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -20,7 +22,6 @@ from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import LastLine, SourceLine
 
 T = TypeVar("T")
-_FILE: Final = "<finding>"
 
 
 class _Failed(BaseException):
@@ -88,7 +89,7 @@ def folder_after(steps: Sequence[Step], look: Callable[[pathlib.Path], T]) -> T:
         for step in steps:
             if step.code != sources.NEW_FOLDER:
                 with contextlib.suppress(Exception):  # the exception is the outcome
-                    exec(compile(step.code, _FILE, "exec"), namespace)
+                    exec(compile(step.code, SCRIPT_FILE, "exec"), namespace)
         return look(folder)
 
 
@@ -101,7 +102,7 @@ def _outcome(code: str, namespace: dict[str, Any], tracer: LastLine) -> tuple[st
     """Run one statement. Return what an interpreter would print last, and whether it has raised."""
     mode = "eval" if _is_expression(code) else "exec"
     try:
-        value = eval(compile(code, _FILE, mode), namespace)
+        value = eval(compile(code, SCRIPT_FILE, mode), namespace)
     except Exception as error:  # the exception is the outcome
         with tracer.paused():
             return of_exception(error), True
@@ -114,17 +115,30 @@ def fails(test: RegressionTest) -> bool:
     imports = [line for line in test.imports if line != sources.PYTEST]
     function = f"def test({', '.join(test.fixtures)}):\n{textwrap.indent(test.body, '    ')}"
     namespace: dict[str, Any] = {"__name__": "test_finding", "pytest": _PYTEST}
-    exec(compile("\n".join([*imports, *test.definitions, function]), _FILE, "exec"), namespace)
+    exec(
+        compile("\n".join([*imports, *test.definitions, function]), SCRIPT_FILE, "exec"), namespace
+    )
     with _folder() as folder:
         try:
             namespace["test"](*[folder for _ in test.fixtures])
         except (AssertionError, _Failed):
             return True
-        except NameError as raised:
-            *_, (frame, _) = traceback.walk_tb(raised.__traceback__)
-            if frame.f_code.co_filename == _FILE:  # the script itself is wrong
-                raise
-            return True
-        except Exception:  # the code under test may raise anything, or return a wrong type
+        except Exception as raised:  # the code under test may raise anything
+            if _is_of_script(raised):
+                raise NameError(f"the test of a finding is wrong: {raised}") from raised
             return True
     return False
+
+
+def _is_of_script(error: Exception) -> bool:
+    """Return whether a script has used a name that does not exist.
+
+    Its other errors may come from a result of the wrong type, or from compiled code under test.
+    """
+    *_, (frame, _) = traceback.walk_tb(error.__traceback__)
+    if frame.f_code.co_filename != SCRIPT_FILE:
+        return False
+    if isinstance(error, AttributeError):
+        module = error.obj.__name__ if isinstance(error.obj, types.ModuleType) else ""
+        return error.obj is _PYTEST or module.partition(".")[0] in sys.stdlib_module_names
+    return isinstance(error, NameError)

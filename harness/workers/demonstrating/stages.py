@@ -10,6 +10,7 @@ import traceback
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.failures.check_errors import CheckError, own_error
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.workers.convincing_examples import assessed, in_words
@@ -18,13 +19,14 @@ from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import notes, resource
-from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_S: Final = 4.0
 """The CPU seconds after which a stage is abandoned."""
+_UNKNOWN: Final = Demonstration(input_class=InputClass.VALID, is_convincing=False)
 
 
 class _AbandonedError(BaseException):
@@ -35,11 +37,22 @@ def of(
     loaded: Loaded, spec: Spec, failed: FailedCase, *, explains: bool
 ) -> Iterator[Demonstration | None]:
     """Yield ever more complete demonstrations. The first has not run the subject again."""
+    errors: list[CheckError] = []
+    for found in _stages(loaded, spec, failed, errors, explains=explains):
+        if errors:
+            yield dataclasses.replace(found or _UNKNOWN, own_error=errors[0])
+        else:
+            yield found
+
+
+def _stages(
+    loaded: Loaded, spec: Spec, failed: FailedCase, errors: list[CheckError], *, explains: bool
+) -> Iterator[Demonstration | None]:
     assert loaded.explainer is not None, "the caller has checked that"
     notes.record_with(None)  # further calls are no part of the failure
     explainer: Explainer = load(loaded.explainer)
     found = None
-    with _optional():
+    with _optional(errors):
         found = assessed(explainer, failed)
     yield found
     if found is None or not explains:
@@ -49,12 +62,12 @@ def of(
         from fuzzfarm.harness.workers.demonstrating import program_calls
 
         for stage in program_calls.stages(found, explainer, failed, described.settings):
-            with _optional():
+            with _optional(errors):
                 found = stage()
             yield found
         return
     executed: dict[tuple[str, int], str] = {}
-    with _optional():
+    with _optional(errors):
         found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
     yield found
     if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):
@@ -63,15 +76,18 @@ def of(
     # The many crashes of a shipped library get their suspects together, at the end of a run.
     if loaded.subject.of_target and (is_returned or spec.focus) and found.session:
         resource.every = resource.NEVER  # measurements are slow, and some replace the tracer
-        with _optional():
+        with _optional(errors):
             suspect, changed = suspects(loaded, spec, failed, executed)
             found = dataclasses.replace(found, suspect=suspect, changed=changed)
         yield found
 
 
 @contextlib.contextmanager
-def _optional() -> Iterator[None]:
-    """Abandon a stage that fails or takes too long, because the crash counts without it."""
+def _optional(errors: list[CheckError]) -> Iterator[None]:
+    """Abandon a stage that fails or takes too long, because the crash counts without it.
+
+    `errors` receives the failure if it is our own.
+    """
 
     began_s = time.process_time()
 
@@ -86,8 +102,10 @@ def _optional() -> Iterator[None]:
             yield
         finally:
             signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-    except BaseException:  # the subject may raise anything
+    except BaseException as error:  # the subject may raise anything
         traceback.print_exc()
+        if found := own_error(error):
+            errors.append(found)
 
 
 def explained(

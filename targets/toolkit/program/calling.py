@@ -48,6 +48,8 @@ class Program:
         self._connection: Connection | None = None
         self._greeting: wire.Greeting | None = None
         self._hangs: list[Sequence[str]] = []
+        self._answered: set[str] = set()
+        """The operations that have had a well-formed reply."""
         self._stacks = KnownStacks()
         self._slowest_s = 0.0
         self._unweighed = 0
@@ -139,6 +141,8 @@ class Program:
     def _complete(self, crash: ProgramCrash) -> None:
         """Give a crash the stacks that name it, and make its repeats cheaper."""
         assert self._connection is not None, "it has had the crash"
+        if crash.cause is not Cause.DIED and not crash.cause.is_limit:
+            return  # the call had ended, so no stack shows it
         if self._connection.is_brief:
             crash.outputs = [self._full_report(crash)]
         elif crash.cause is Cause.DIED and languages.named(self.greeting.language).has_slow_stacks:
@@ -197,18 +201,27 @@ class Program:
             reply = wire.reply_in(connection.exchange(line, limit_s))
         except wire.MalformedError as error:
             connection.stop()
-            reason = f"its reply to {request.operation} {error}: see {languages.PAGE}"
-            raise self.mistaken(f"breaks the protocol: {reason}") from None
+            raise self._verdict_on_reply(request, error) from None
         except BaseException:  # a late reply would be taken for that of the next call
             connection.stop()
             raise
         if reply.status is Status.ERROR:
             reason = " ".join(str(reply.value).split())[:200]
             raise self.mistaken(f"cannot answer {request.operation}: {reason}")
+        self._answered.add(request.operation)
         self._slowest_s = max(self._slowest_s, connection.used_s)
         if connection.used_s:  # a slow call may have left much garbage behind
             self._unweighed = WEIGHING_INTERVAL
         return reply
+
+    def _verdict_on_reply(self, request: Request, error: wire.MalformedError) -> Exception:
+        """Return the crash for an unreadable reply, or the mistake if the glue never worked."""
+        reason = f"its reply to {request.operation} {error}"
+        if isinstance(error, wire.OversizedError):
+            return ProgramCrash(Cause.HUGE_REPLY, reason)
+        if request.operation in self._answered:
+            return ProgramCrash(Cause.MALFORMED_REPLY, reason)
+        return self.mistaken(f"breaks the protocol: {reason}: see {languages.PAGE}")
 
     def mistaken(self, reason: str) -> ProgramError:
         """Record a breach of the protocol, and return the error that ends the job."""

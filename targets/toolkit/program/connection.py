@@ -162,7 +162,7 @@ class Connection:
                 if not chunks[-1]:
                     raise self._death()
                 if size > wire.MOST_REPLY_BYTES:
-                    raise wire.MalformedError(f"has more than {wire.MOST_REPLY_BYTES >> 20} MiB")
+                    raise wire.OversizedError(f"has more than {wire.MOST_REPLY_BYTES >> 20} MiB")
                 if b"\n" in chunks[-1]:
                     break
             if not ready or watch.is_due():

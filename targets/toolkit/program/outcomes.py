@@ -32,6 +32,13 @@ class Cause(enum.Enum):
     DIED = "the program died"
     HANG = "the program hangs"
     MEMORY = "the program exceeded its memory limit"
+    HUGE_REPLY = "the program's reply is too large"
+    MALFORMED_REPLY = "the program's reply is malformed"
+
+    @property
+    def is_limit(self) -> bool:
+        """Whether the call was stopped while it was running, so that its stack names it."""
+        return self in (Cause.HANG, Cause.MEMORY)
 
 
 class ProgramCrash(Exception):

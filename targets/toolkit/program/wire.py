@@ -30,6 +30,10 @@ class MalformedError(Exception):
     """A line breaks the protocol. The message completes "its reply …"."""
 
 
+class OversizedError(MalformedError):
+    """A reply is larger than any result for an input of ours should be."""
+
+
 class ErrorValue(Exception):
     """An error that is data, such as RESP's `-ERR`. It is returned, and never raised."""
 
@@ -113,7 +117,7 @@ def reply_in(line: bytes) -> Reply:
     """
     first, *words = line.split(maxsplit=MOST_WORDS) or [b""]
     if len(words) >= MOST_WORDS:
-        raise MalformedError(f"has more than {MOST_WORDS:,} words")
+        raise OversizedError(f"has more than {MOST_WORDS:,} words")
     status = _STATUSES.get(first)
     if status is None:
         raise MalformedError(f"begins with {quoted(first)}, and not with ok, reject or error")

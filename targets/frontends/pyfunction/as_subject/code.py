@@ -115,6 +115,8 @@ class Code:
         """
         call = None
         is_awaited = False
+        for listener in calls.listeners:
+            listener(Call.of(function, arguments, None))
         # A record keeps the arguments alive, which would add to a measured peak of memory.
         if calls.recordings and not tracemalloc.is_tracing():
             time_s = None if time is None else time.elapsed_s

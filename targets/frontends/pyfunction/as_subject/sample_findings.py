@@ -9,7 +9,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import transcripts
 from fuzzfarm.targets.frontends.pyfunction.as_subject.broken_sample import BrokenSubject
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.toolkit import scripts
-from fuzzfarm.targets.toolkit.calls import Ending
+from fuzzfarm.targets.toolkit.calls import Ending, ProcessEndedError
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
@@ -32,7 +32,7 @@ def explain(failed: FailedCase) -> Explanation | None:
     recorded = _of_calls(code, broken)
     explainer: Explainer | None = load(subject.explainer) if subject.explainer else None
     explain_sample = explainer.explain_sample if explainer else None
-    if explain_sample is None:
+    if explain_sample is None or isinstance(broken.failure, ProcessEndedError):
         return recorded
     if broken.calls and broken.calls[-1].ending is Ending.RESULT:
         # These targets try several samples, so the recorded answer may be a right one.
@@ -67,6 +67,10 @@ def _script(code: Code, broken: BrokenSampleError) -> scripts.Script | None:
     others = [line for line in earlier if line not in imports]
     setting = scripts.Setting(imports, _statements(others))
     last = broken.calls[-1]
+    if isinstance(broken.failure, ProcessEndedError):  # running the calls would end this process
+        script = setting.script([call], [call])
+        session = [*script.session[:-1], scripts.Step(call, f"({broken.failure})")]
+        return dataclasses.replace(script, session=session, is_recorded=True)
     if last.ending is not Ending.RESULT:
         return setting.script([call], [call])
     wrong = of_value(last.value)

@@ -19,7 +19,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, contracts
-from fuzzfarm.targets.toolkit.calls import Call, Ending
+from fuzzfarm.targets.toolkit.calls import Call, Ending, FatalCall
 from fuzzfarm.targets.toolkit.contracts import KEEPS_CONTRACT, BrokenSampleError, Contract
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -158,6 +158,20 @@ class Sampler:
             + self.code.advice_on_shapes(target, shapes)
         )
 
+    def verdict_on_fatal(self, fatal: FatalCall) -> Exception:
+        """Return the crash or the usage error for a sample that has never returned."""
+        ending = "does not return" if fatal.is_hang else f"ends the process with {fatal}"
+        sample = f"{fatal.calls[-1].without_outcome()} {ending}"
+        # A wrong argument may kill compiled code, and a guessed method may wait on purpose.
+        if not self._owed.shape and (fatal.is_first or fatal.is_hang):
+            return FarmError(
+                f"{self.code.name} fails on a small sample, as {sample}: fix that, or write an "
+                "adapter if it expects another kind of input"
+            )
+        broken = BrokenSampleError(fatal.error, sample)
+        broken.calls = self._with_creation(fatal.calls)
+        return broken
+
     def _of_owed_shape(self) -> list[_Attempt]:
         """Return the attempts with the contract's shape, or with the call before its arrow."""
         names = (self._owed.shape, self._owed.shape.partition(" -> ")[0])
@@ -256,8 +270,15 @@ def _learned(
     except MisfitError as misfit:
         verdict = sampler.verdict_on(misfit, target, shapes)
         raise verdict from getattr(verdict, "failure", None)
+    except FatalCall as fatal:
+        raise sampler.verdict_on_fatal(fatal) from None
     except SystemExit as error:
         raise _broken("the code exits on a small sample", "", shown(error)) from error
+    except BaseException as error:
+        if isinstance(error, Exception) or type(error).__module__.startswith("fuzzfarm."):
+            raise
+        summary = f"the code raises {type(error).__name__} on a small sample"
+        raise _broken(summary, "", shown(error)) from error
 
 
 def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
