@@ -18,7 +18,7 @@ from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.targets.discovery import patterns
 from fuzzfarm.targets.discovery.own_code import with_short_names
 from fuzzfarm.targets.toolkit import front_ends
-from fuzzfarm.targets.toolkit.remarks import UNCHECKED
+from fuzzfarm.targets.toolkit.remarks import QUESTION, UNCHECKED
 
 MOST_ALIKE: Final = 3
 """The number of jobs or tests with the same remark that still get a line each."""
@@ -39,7 +39,7 @@ def brief(record: RunRecord) -> Iterator[str]:
             yield f"{check}: {', '.join(_totals(record, lanes))}"
         notes: dict[str, str] = {}
         for job, end in zip(lanes, ends, strict=True):
-            notes = dict.fromkeys(end.note.splitlines(), job) | notes
+            notes = dict.fromkeys(_remarks_in(end).splitlines(), job) | notes
         remarks += [(job, line) for job in lanes for line in notes if notes[line] == job]
         of_package = (*packages.recorded_tests(ends), *packages.left_out(ends))
         remarks += [(check, line.strip()) for line in of_package]
@@ -49,6 +49,24 @@ def brief(record: RunRecord) -> Iterator[str]:
     others = ((job, text.partition(UNCHECKED)[0].removesuffix("; ")) for job, text in remarks)
     yield from _folded([(job, text) for job, text in others if text], "job")
     yield from _unchecked(remarks)
+    yield from _questions(record)
+
+
+def _remarks_in(end: JobFinished) -> str:
+    """Return the note of a job without its questions."""
+    return end.note.partition(QUESTION)[0]
+
+
+def _questions(record: RunRecord) -> Iterator[str]:
+    """Yield the questions about the methods of each subject, once for all of its checks."""
+    found: dict[tuple[str, str], list[str]] = {}
+    for job, end in record.finished.items():
+        for text in end.note.split(QUESTION)[1:]:
+            question, *details = text.splitlines()
+            found.setdefault((subject_of(job), question), details)
+    for (subject, question), details in found.items():
+        yield f"{subject}: {QUESTION.lstrip()}{question}"
+        yield from details
 
 
 def _unchecked(remarks: Sequence[tuple[str, str]]) -> Iterator[str]:
@@ -196,6 +214,7 @@ def verbose(record: RunRecord) -> Iterator[str]:
         ends = [record.finished[job] for job in lanes]
         if ends[0].plateau_s is not None:
             yield f"  {outlook.plateau(ends[0].plateau_s, any(end.edges for end in ends))}"
+    yield from _questions(record)
 
 
 def _checks(record: RunRecord) -> dict[str, list[str]]:
@@ -234,8 +253,8 @@ def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
         )
     elif job == lanes[-1] and not record.not_tested.keys() >= set(lanes):
         yield f"  {outlook.sentence(end, len(lanes))}"
-    if end.note:
-        yield f"  {end.note}"
+    if remarks := _remarks_in(end):
+        yield f"  {remarks}"
     if job == lanes[-1]:
         yield from packages.reach([record.finished[it] for it in lanes])
     if job.partition("#")[0] == job:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 
@@ -29,6 +30,8 @@ _LEFT_OUT: Final = "left out as unsupported: "
 """The start of the keys in `_counts` that name a feature, and whose counts are not shown."""
 UNCHECKED: Final = "not checked, unless declared: "
 """The start of the keys in `_counts` that name a feature which the user can declare."""
+QUESTION: Final = "\nnot checked: "
+"""The start of the keys in `_counts` that are questions to the user, and have several lines."""
 MOST_NAMED: Final = 40
 """The number of features that the summary names as left out. It counts the others."""
 
@@ -51,9 +54,14 @@ def unchecked(what: str, declaration: str) -> None:
     _counts[f"{UNCHECKED}{what} ({declaration})"] = 1
 
 
+def ask(question: str, details: Sequence[str]) -> None:
+    """Add a question about a part that is not checked to the run's summary."""
+    _counts["\n  ".join([QUESTION + question, *details])] = 1
+
+
 def describe() -> str:
-    """Return this process's remarks and their counts as one line, which is empty if it has none."""
-    uncounted = (_LEFT_OUT, UNCHECKED)
+    """Return this process's remarks and their counts as one line, and then its questions."""
+    uncounted = (_LEFT_OUT, UNCHECKED, QUESTION)
     counts = sorted(item for item in _counts.items() if not item[0].startswith(uncounted))
     counted = ", ".join(f"{count} {what}" for what, count in counts)
     features = [what.removeprefix(_LEFT_OUT) for what in _counts if what.startswith(_LEFT_OUT)]
@@ -61,7 +69,8 @@ def describe() -> str:
     left_out = named and _LEFT_OUT + named + f" and {more} more" * bool(more)
     undeclared = [what.removeprefix(UNCHECKED) for what in _counts if what.startswith(UNCHECKED)]
     not_checked = UNCHECKED + ", ".join(sorted(undeclared)) if undeclared else ""
-    return "; ".join(filter(None, (counted, left_out, not_checked)))
+    questions = "".join(what for what in _counts if what.startswith(QUESTION))
+    return "; ".join(filter(None, (counted, left_out, not_checked))) + questions
 
 
 def untested(reason: str) -> None:

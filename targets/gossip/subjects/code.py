@@ -8,14 +8,16 @@ import functools
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses, sample_sessions
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.checks import rules
-from fuzzfarm.targets.gossip.interface import Features, Implementation, Trait
+from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, Trait
 from fuzzfarm.targets.gossip.subjects.code_node import ASYNCIO_SHAPE, OwnNode
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world import surroundings
@@ -63,6 +65,7 @@ def adapt(sampler: Sampler) -> Implementation:
         sample = functools.partial(_sample, world, subject.make, features)
         # Its signatures decide how a node is called, so this is the only attempt.
         node = sampler.attempt(sample, shape=code.contract.shape, description="a sample node")
+        deletes = isinstance(node, OwnNode) and bool(features.map) and _deletes(code, node)
     if isinstance(node, MisfitError | Violation):
         raise MisfitError(str(node).removeprefix("gossip: "))
     if isinstance(node, Exception):
@@ -71,10 +74,7 @@ def adapt(sampler: Sampler) -> Implementation:
     subject = dataclasses.replace(subject, uses_asyncio=node.shape == ASYNCIO_SHAPE)
     if not features.map:
         return subject
-    deletes = node.store.deletes
     sampler.require(Trait.DELETE, is_observed=deletes, evidence="the map has no delete(key)")
-    if not deletes:
-        remarks.leave_out("delete(key)")
     return dataclasses.replace(subject, deletes=deletes)
 
 
@@ -92,6 +92,31 @@ def _sample(world: World, make: Callable[..., OwnNode], features: Features) -> O
         if isinstance(error, Violation) and error.rule == rules.RESULT_TYPES.name:
             raise
     return node
+
+
+def _deletes(code: Code, node: OwnNode) -> bool:
+    """Return whether to test the map's `delete`. Ask about one that leaves its key in place."""
+    store = node.store
+    basis = guesses.basis_of(code, "delete", trait=Trait.DELETE)
+    # An owned map is declared to have that method.
+    if not store.deletes or basis is not Basis.GUESSED or code.features(Features).map == OWNED:
+        return store.deletes
+    with calls.recording() as made, contextlib.suppress(Exception):  # the record has the error
+        store.set("sample", b"value")
+        store.delete("sample")
+        if store.get("sample") is None:
+            return True
+    if any(accidents.is_accident_of_guess(code, call) for call in made):
+        return True
+    if all(call.operation != "delete" for call in made):
+        return True  # `set` has failed, which the machine reports
+    if Trait.DELETE not in code.contract.lacks:
+        Question(
+            "is delete() meant to delete a key of the map?",
+            sample_sessions.on_existing("node", [*made]),
+            *(f'{key} = ["{Trait.DELETE}"]' for key in ("provides", "lacks")),
+        ).ask()
+    return False
 
 
 def _surroundings(world: World) -> contextlib.AbstractContextManager[None]:

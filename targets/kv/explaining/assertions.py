@@ -23,6 +23,23 @@ class Demand(NamedTuple):
     statements: Sequence[str]
 
 
+class Marker(NamedTuple):
+    """The expression for the object that a store returns in place of a missing value."""
+
+    source: str
+
+    def __repr__(self) -> str:
+        """Return the expression, so that it can stand among literals."""
+        return self.source
+
+
+class Absence(NamedTuple):
+    """The way in which a call reports a missing key, other than with None."""
+
+    raises: bool
+    marker: Marker | None
+
+
 def within_capacity(count: str, capacity: int) -> Demand:
     """Return the demand on the expression for the number of keys."""
     return Demand(f"at most {capacity} keys", [f"assert {count} <= {capacity}"])
@@ -34,13 +51,10 @@ def of(
     operation: Operation,
     violation: Violation,
     result: object,
-    *,
-    missing_raises: bool,
+    absence: Absence,
 ) -> Demand:
-    """Return the demand on a call that has given `result`.
-
-    With `missing_raises`, the call raises an error for a missing key.
-    """
+    """Return the demand on a call that has given `result`."""
+    missing_raises, marker = absence
     name = operation.name
     correct: Any = violation.facts
     match name:
@@ -54,9 +68,10 @@ def of(
         case "incr":
             return _total(call, correct)
         case "get" | "pop":
-            return _value(_returned(shape, correct), call, missing_raises=missing_raises)
+            values = _returned(shape, correct)
+            return _value(values, call, marker, missing_raises=missing_raises)
         case "get_many":
-            return _batch(shape, call, operation.arguments[0], correct, result)
+            return _batch(shape, call, operation.arguments[0], correct, result, marker)
     if isinstance(correct, Bounds):
         return _listing(shape, call, name, correct, result)
     return _answer(shape, call, name, is_true=correct[0])
@@ -88,12 +103,13 @@ def _shown(value: object) -> str:
     return repr(value) if len(repr(value)) <= SHORT else literal(value)
 
 
-def _value(values: Sequence[object], call: str, *, missing_raises: bool) -> Demand:
+def _value(
+    values: Sequence[object], call: str, marker: Marker | None, *, missing_raises: bool
+) -> Demand:
+    condition = _among(values, marker)
     if missing_raises and None in values:
-        return Demand(
-            _in_words(values), [*_or_none("value", call), f"assert value {_among(values)}"]
-        )
-    return Demand(_in_words(values), [f"assert {call} {_among(values)}"])
+        return Demand(_in_words(values), [*_or_none("value", call), f"assert value {condition}"])
+    return Demand(_in_words(values), [f"assert {call} {condition}"])
 
 
 def _batch(
@@ -102,6 +118,7 @@ def _batch(
     keys: Sequence[str],
     correct: Sequence[Sequence[str | None]],
     result: object,
+    marker: Marker | None,
 ) -> Demand:
     words = []
     statements = [f"found = {call}"]
@@ -110,10 +127,11 @@ def _batch(
     for index, (key, texts) in enumerate(zip(keys, correct, strict=True)):
         values = _returned(shape, texts)
         words.append(f"{_in_words(values)} for {_shown(shape.key(key))}")
+        condition = _among(values, marker)
         if isinstance(result, Mapping):
-            statements.append(f"assert found.get({literal(shape.key(key))}) {_among(values)}")
+            statements.append(f"assert found.get({literal(shape.key(key))}) {condition}")
         elif not isinstance(result, BaseException):
-            statements.append(f"assert found[{index}] {_among(values)}")
+            statements.append(f"assert found[{index}] {condition}")
     return Demand(", and ".join(words) or "no values", statements)
 
 
@@ -149,7 +167,9 @@ def _listing(shape: Shape, call: str, name: str, bounds: Bounds, result: Any) ->
     )
 
 
-def _among(values: Sequence[object]) -> str:
+def _among(values: Sequence[object], marker: Marker | None = None) -> str:
+    if marker is not None and None in values:
+        values = [*values, marker]
     if len(values) > 1:
         return f"in {literal(tuple(values))}"
     return "is None" if values[0] is None else f"== {literal(values[0])}"

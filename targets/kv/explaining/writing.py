@@ -9,7 +9,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.explaining import assertions
-from fuzzfarm.targets.kv.explaining.assertions import Demand
+from fuzzfarm.targets.kv.explaining.assertions import Absence, Demand, Marker
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, is_unusual, unfolded
 from fuzzfarm.targets.kv.explaining.observing import observe, written_keys
 from fuzzfarm.targets.kv.explaining.scripting import REOPENINGS, StoreScript, numbers
@@ -53,10 +53,8 @@ class Writer:
             outcome = str(self._seen.kept)
         else:
             made = self._seen.calls[-1][-1]
-            raises = self._raises_for_missing(last.name)
-            demand = assertions.of(
-                self._shape, call, last, self._error, made.value, missing_raises=raises
-            )
+            absence = Absence(self._raises_for_missing(last.name), self._marker())
+            demand = assertions.of(self._shape, call, last, self._error, made.value, absence)
             outcome = story_scripts.outcome_of(made)
         if not self._script.is_possible:
             return demand.words, None
@@ -104,7 +102,14 @@ class Writer:
         if self._raises_for_missing("get"):
             prefix = "await " if read.startswith("await") else ""
             read = f"{prefix}find(store, key)"
-        return f"sum([{read} is not None for key in [{', '.join(keys)}]])"
+        marker = self._marker()
+        is_found = "is not None" if marker is None else f"!= {marker!r}"
+        return f"sum([{read} {is_found} for key in [{', '.join(keys)}]])"
+
+    def _marker(self) -> Marker | None:
+        if self._shape.marker is None:
+            return None
+        return Marker(self._script.call(Operation("get", ("missing",))))
 
     def _read(self) -> str:
         return self._script.call(Operation("get", ("",)), "key")

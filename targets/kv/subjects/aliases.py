@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
 from fuzzfarm.targets.kv.interface import Trait
 from fuzzfarm.targets.kv.subjects import method_names
+from fuzzfarm.targets.kv.subjects.method_samples import MethodSamples
 from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
+from fuzzfarm.targets.toolkit import calls as recorded
+from fuzzfarm.targets.toolkit.calls import Call, Ending
 
 _NAMES: Final = {
     "get": ("__getitem__",),
@@ -23,17 +27,64 @@ _NAMES: Final = {
 }
 
 
-def learn(sampler: Sampler, calls: Calls) -> dict[str, str]:
-    """Return the second method of each operation, if a sample shows that it has that meaning."""
-    candidates = dict(_candidates(calls))
-    working = {
-        operation: name
-        for operation, name in candidates.items()
-        if _works(dataclasses.replace(calls, shape=applied(calls.shape, {operation: name})))
-    }
-    if candidates and sampler.owes(Trait.ALIASES, is_observed=working == candidates):
+def learn(sampler: Sampler, samples: MethodSamples) -> dict[str, str]:
+    """Return the second method of each operation, unless it is a guess that a sample refutes."""
+    code = sampler.code
+    candidates = dict(_candidates(samples.calls))
+    kept = {}
+    all_work = True
+    for operation, name in candidates.items():
+        calls = samples.calls
+        with recorded.recording() as made:
+            works = _works(
+                dataclasses.replace(calls, shape=applied(calls.shape, {operation: name}))
+            )
+        if works:
+            kept[operation] = name
+            continue
+        all_work = False
+        samples.renew()
+        is_fixed = name.startswith("__") and not _has_other_meaning(calls, name, [*made])
+        basis = guesses.basis_of(code, Trait.ALIASES, trait=Trait.ALIASES, is_fixed=is_fixed)
+        if Trait.ALIASES in code.contract.lacks:
+            continue
+        if basis is not Basis.SHOWN and any(map(_is_unsupported, made)):
+            samples.unsupported.add(name)
+        elif basis is not Basis.GUESSED or any(
+            accidents.is_accident_of_guess(code, call) for call in made
+        ):
+            kept[operation] = name
+        else:
+            samples.questions[name] = Question(
+                f"is {name}() meant to agree with {calls.shape.methods[operation]}()?",
+                samples.session([*made]),
+                *(f'{key} = ["{Trait.ALIASES}"]' for key in ("provides", "lacks")),
+            )
+    if candidates and sampler.owes(Trait.ALIASES, is_observed=all_work):
         return candidates
-    return working
+    return kept
+
+
+def _is_unsupported(call: Call) -> bool:
+    return call.ending is Ending.REJECTION and not isinstance(call.value, KeyError)
+
+
+def _has_other_meaning(calls: Calls, name: str, made: Sequence[Call]) -> bool:
+    """Return whether an operator of a class that is no mapping is about something else.
+
+    It may take an index, return an entry instead of its value, or iterate over pairs.
+    """
+    if isinstance(calls.store, Mapping):
+        return False
+    for call in made:
+        if isinstance(call.value, TypeError | ValueError):
+            return True
+        is_result = call.ending is Ending.RESULT and call.value is not None
+        if is_result and name == call.operation == "__getitem__":
+            return not isinstance(call.value, str | bytes)
+        if is_result and name == "__iter__" and call.function is list and call.value:
+            return call.value != [calls.shape.key("sample")]
+    return False
 
 
 def applied(shape: Shape, aliases: Mapping[str, str]) -> Shape:
@@ -52,12 +103,7 @@ def applied(shape: Shape, aliases: Mapping[str, str]) -> Shape:
 def _candidates(calls: Calls) -> Iterator[tuple[str, str]]:
     shape = calls.shape
     # A subclass of `dict` with its own `get` need not support the operators that it inherits.
-    defined = {
-        name
-        for base in type(calls.store).__mro__
-        if base.__module__.partition(".")[0] not in sys.stdlib_module_names
-        for name in vars(base)
-    }
+    defined = method_names.own_names(calls.store)
     for operation, names in _NAMES.items():
         if operation not in shape.methods or operation in shape.code.methods:
             continue

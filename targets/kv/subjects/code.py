@@ -15,9 +15,16 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, life_cycle, uncalled_methods
+from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+    binding,
+    guesses,
+    life_cycle,
+    sample_sessions,
+    uncalled_methods,
+)
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
@@ -35,9 +42,10 @@ from fuzzfarm.targets.kv.subjects import aliases, clock_samples, method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.method_samples import TIME_TO_LIVE, MethodSamples
 from fuzzfarm.targets.kv.subjects.python_client import Store
-from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape
+from fuzzfarm.targets.kv.subjects.shape import MARKER_SHAPE, Calls, OwnStore, Shape
 from fuzzfarm.targets.kv.subjects.thread_samples import Timers, timers_of
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import remarks
 
 __all__ = ["SHAPES", "Calls", "OwnStore", "Shape", "adapt"]
@@ -48,7 +56,7 @@ SHAPES: Final = (
     "setting `methods`",
 )
 _OPTIONAL: Final = ("expire", "ttl", "incr")
-"""The operations that the summary names if the store lacks them."""
+"""The operations that are sampled first, because the samples of others need their units."""
 _FURTHER: Final = (
     *("add", "contains", "pop", "get_many", "set_many", "delete_many"),
     *OF_WHOLE_STORE,
@@ -75,21 +83,24 @@ def adapt(sampler: Sampler) -> Implementation:
     is_awaited = _is_asynchronous(samples.calls)
     timers = timers_of(samples.calls.shape, features, is_asynchronous=is_awaited)
     with Timeline(is_asynchronous=True, has_threads=timers is Timers.NEEDED) as timeline:
-        samples.calls = samples.calls.shape.calls(timeline)
+        samples.renew(timeline)
         try:
+            _confirm_deletion(samples)
             _learn_expiry_and_counters(sampler, samples, features)
             is_private = samples.is_private()
             _learn_further_operations(sampler, samples, features, is_private=is_private)
             sweeps_completely = samples.sweeps_completely(features)
             longest = _longest(sampler, samples, features)
-            second_methods = aliases.learn(sampler, samples.calls)
+            second_methods = aliases.learn(sampler, samples)
         finally:
             samples.close()
     shape = samples.calls.shape
     store = samples.calls.store
     if "set" in shape.reporting and (features.capacity or longest < LONGEST):
         second_methods.pop("set", None)  # an operator cannot return False for a full store
-    _name_uncalled_methods(shape, store, second_methods.values(), is_private=is_private)
+    samples.ask([*shape.methods.values(), *second_methods.values(), shape.life.closing])
+    sampled = [*second_methods.values(), *samples.questions, *samples.unsupported]
+    _name_uncalled_methods(shape, store, sampled, is_private=is_private)
     former_operations = frozenset(method_names.basic_methods(store, {})) & {*shape.methods}
     shape = clock_samples.without_real_clock(shape, has_threads=timers is Timers.NEEDED)
     subject = OwnStore(
@@ -161,30 +172,75 @@ def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> 
     candidates = (Calls(shape, timeline, instance) for shape in _shapes(make, instance, methods))
     # Only the first counts, because most stores take any type, and their hints may change.
     first = next((calls for calls in candidates if _works(sampler, calls)), None)
+    if first is not None:
+        first = _with_marker(first)
     calls = sampler.choose([(first.shape.name, first)] if first else [])
     returns_text = isinstance(calls.raw("get", "sample"), str)
     calls = calls.changed(result_type=str if returns_text else bytes)
     return MethodSamples(sampler, _with_observed_units(calls), declared)
 
 
+def _with_marker(calls: Calls) -> Calls:
+    """Return the calls with the object that `get` returns for a missing key, if it is not None."""
+    code = calls.shape.code
+    if code.contract.shape and not code.contract.shape.endswith(MARKER_SHAPE):
+        return calls  # an earlier version returned None, so a marker is a regression
+    try:
+        with recorded.recording() as made:
+            marker, other = (calls.raw("get", key) for key in ("missing", "absent"))
+    except Exception:  # this is a crash, which the machine will find
+        return calls
+    if marker is None or marker is REJECTED or calls.get("missing") == calls.get("sample"):
+        return calls  # another key's value is no marker, but a bug
+    is_value = isinstance(marker, str | bytes) or (type(marker) is int and marker >= 0)
+    if is_value or marker != other:
+        with recorded.recording() as creation:
+            calls.shape.calls(calls.timeline)
+        raise Question(
+            f"is {calls.shape.methods['get']}() meant to return None for a missing key?",
+            sample_sessions.written(calls.shape.life, "store", [*creation, *made]),
+            f'shape = "{calls.shape.name}"',
+            "write an adapter with `fuzz new kv`, because that result looks like a value",
+        ).as_error(code)
+    return calls.changed(marker=marker)
+
+
+def _confirm_deletion(samples: MethodSamples) -> None:
+    """Raise FarmError if a method that is only guessed to be `delete` leaves its key in place."""
+    calls = samples.calls
+    name = calls.shape.methods["delete"]
+    code = calls.shape.code
+    if name in ("delete", "__delitem__") or guesses.basis_of(code, "delete") is not Basis.GUESSED:
+        return
+    try:
+        with recorded.recording() as made:
+            calls.set("sample", "value", None)
+            calls.delete("sample")
+            is_kept = calls.get("sample") is not None
+    except Exception:  # this is a crash, which the machine will find
+        return
+    if is_kept:
+        raise Question(
+            f"is {name}() meant to delete a key?",
+            samples.session([*made]),
+            f'methods.delete = "{name}"',
+            "name the right method there",
+        ).as_error(code)
+
+
 def _learn_expiry_and_counters(
     sampler: Sampler, samples: MethodSamples, features: Features
 ) -> None:
-    """Name the optional operations that the store lacks. It must keep those that it has had."""
-    call = "set(key, value, ttl)"
-    is_there = samples.calls.shape.sets_expiry
-    sampler.require(Trait.SET_TTL, is_observed=is_there, evidence=f"the store has no {call}")
-    if not is_there:
-        remarks.leave_out(call)
+    """Find the operations on deadlines and counters. The store must keep those that it has had."""
+    clock_samples.require_virtual_time(samples.calls)
+    samples.confirm_time_to_live()
+    evidence = "the store has no set(key, value, ttl)"
+    sampler.require(Trait.SET_TTL, is_observed=samples.calls.shape.sets_expiry, evidence=evidence)
     for operation in _OPTIONAL:
-        if operation not in samples.calls.shape.methods:
-            samples.adopt(operation)
+        samples.adopt(operation)
         samples.require(operation, is_private=True)
-        if operation not in samples.calls.shape.methods:
-            remarks.leave_out(method_names.call_of(operation))
     calls = _with_observed_units(samples.calls)
     samples.calls = dataclasses.replace(calls, shape=_learned(sampler, calls))
-    clock_samples.require_virtual_time(samples.calls)
     if not features.lifetime:
         _require_lasting_keys(sampler, samples.calls)
 
@@ -215,9 +271,9 @@ def _longest(sampler: Sampler, samples: MethodSamples, features: Features) -> in
 
 
 def _name_uncalled_methods(
-    shape: Shape, store: object, second_methods: Iterable[str], *, is_private: bool
+    shape: Shape, store: object, sampled: Iterable[str], *, is_private: bool
 ) -> None:
-    called = {*shape.methods.values(), *second_methods, shape.life.opening, shape.life.closing}
+    called = {*shape.methods.values(), *sampled, shape.life.opening, shape.life.closing}
     if not is_private:
         declared = method_names.declared_in(shape.code.methods, store)
         unsafe = [

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
@@ -17,7 +18,7 @@ class Usual(NamedTuple):
 
     parameters: tuple[str, ...]
     sure: tuple[str, ...]
-    """The names that have no other meaning."""
+    """The names that count if a sample shows their effect, even if that is not quite right."""
     ambiguous: tuple[str, ...] = ()
     """The names that count only if the method does the right thing on a sample."""
 
@@ -52,7 +53,12 @@ USUAL: Final = {
     "commit": Usual((), ("commit", "save", "sync", "dump")),
 }
 BASIC: Final = ("get", "set", "delete", "expire", "ttl", "incr")
-"""The operations whose sure names need no sample. The former machine knew only those."""
+"""The operations that the former machine knew, by their sure names."""
+_OPERATORS: Final = (
+    *("__getitem__", "__setitem__", "__delitem__", "__contains__", "__len__"),
+    *("__iter__", "__aiter__"),
+)
+_OF_MAPPINGS: Final = ("pop", "keys", "values", "items", "clear", "update", "setdefault")
 
 
 def call_of(operation: str) -> str:
@@ -91,10 +97,31 @@ def basic_methods(store: object, declared: Mapping[str, str]) -> dict[str, str]:
 
 
 def is_sure(store: object, operation: str, name: str) -> bool:
-    """Return whether a name can only mean this operation."""
+    """Return whether a name rarely has another meaning than this operation."""
     if isinstance(store, Store) and name == "add":
         return operation == "incr"
     return name in USUAL[operation].sure
+
+
+def is_fixed(store: object, name: str, setter: str) -> bool:
+    """Return whether Python defines the meaning of a method, in a store that writes with `setter`.
+
+    A subclass of `dict` with its own `set` need not support the methods that it inherits.
+    """
+    is_defined = name in _OPERATORS or (isinstance(store, Mapping) and name in _OF_MAPPINGS)
+    if setter == "__setitem__" or not isinstance(store, dict):
+        return is_defined
+    return is_defined and name in own_names(store)
+
+
+def own_names(store: object) -> set[str]:
+    """Return the attributes of a store's classes, except those of the standard library."""
+    return {
+        name
+        for base in type(store).__mro__
+        if base.__module__.partition(".")[0] not in sys.stdlib_module_names
+        for name in vars(base)
+    }
 
 
 def candidates(store: object, operation: str, declared: Mapping[str, str]) -> Iterator[str]:

@@ -1,7 +1,8 @@
 """Shows with samples which further operations the user's store has, and how they are called.
 
-A method with a sure name only has to show its form, so that the machine reports a wrong answer. One
-with an ambiguous name, such as `add` or `purge`, has to do the right thing.
+A method with a sure name has to show an effect on the store's keys, so that the machine reports a
+wrong detail. One with an ambiguous name, such as `add` or `purge`, has to do the right thing.
+If it does not, the basis of the method decides between a crash and a question.
 """
 
 from __future__ import annotations
@@ -9,12 +10,19 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import random
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+    accidents,
+    binding,
+    guesses,
+    sample_sessions,
+)
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
     LISTINGS,
     LONGEST,
@@ -25,7 +33,11 @@ from fuzzfarm.targets.kv.interface import (
 )
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
+from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.kv.subjects.shape import WRITES, Calls, Shape, report_of
+from fuzzfarm.targets.toolkit import calls as recorded
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.calls import Call, Ending
 
 TIME_TO_LIVE: Final = Role("ttl", r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
 _SHORTEST_LONG: Final = 64
@@ -33,8 +45,36 @@ _PAIRS: Final = (("sample", "value"), ("sample2", "other"))
 _KEYS: Final = tuple(key for key, _ in _PAIRS)
 _VALUES: Final = [value for _, value in _PAIRS]
 _MISSING: Final = "sample3"
-_OF_ANY_FORM: Final = (NameError, IndexError, ZeroDivisionError, RecursionError)
-"""The errors that show a bug, and not an unsupported method or a wrong kind of argument."""
+_BRIEF_S: Final = 3
+_LATE_S: Final = 4000
+"""The time after which a key is gone even if a bug has taken its seconds for another unit."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Failure:
+    """A way to call a method that has not shown its operation, with the calls of the sample."""
+
+    shape: Shape
+    made: Sequence[Call]
+
+    @property
+    def is_accident(self) -> bool:
+        """Whether it has raised an exception that our arguments do not explain."""
+        return any(accidents.is_accident_of_guess(self.shape.code, call) for call in self.made)
+
+    @property
+    def is_unsupported(self) -> bool:
+        """Whether the method exists only to reject its calls."""
+        return any(
+            isinstance(call.value, NotImplementedError)
+            or (call.ending is Ending.REJECTION and (call.function is list or not call.arguments))
+            for call in self.made
+        )
+
+    @property
+    def has_items(self) -> bool:
+        """Whether the last call has returned a list that is not empty."""
+        return isinstance(self.made[-1].value, list | tuple) and bool(self.made[-1].value)
 
 
 class MethodSamples:
@@ -44,32 +84,115 @@ class MethodSamples:
         self.calls = calls
         self._sampler = sampler
         self._declared = declared
+        self._creation: Sequence[Call] = ()
+        self._unproven: set[str] = set()
+        """The guessed operations that are kept only for an accident, and so are no traits."""
+        self.questions: dict[str, Question] = {}
+        """The first question about each method that a sample has contradicted."""
+        self.unsupported: set[str] = set()
+        """The methods that reject every call on purpose."""
 
     def close(self) -> None:
         """Close the store."""
         with contextlib.suppress(Exception):  # this is a crash, which the machine will find
             self.calls.instance.close()
 
-    def renew(self) -> None:
-        """Replace the store with a new one."""
+    def renew(self, timeline: Timeline | None = None) -> None:
+        """Replace the store with a new one, perhaps on another timeline."""
         self.close()
-        self.calls = self.calls.shape.calls(self.calls.timeline)
+        with recorded.recording() as made:
+            self.calls = self.calls.shape.calls(timeline or self.calls.timeline)
+        self._creation = [*made]
+
+    def session(self, made: Sequence[Call]) -> list[str]:
+        """Return the calls of a sample as Python, after those that make the store."""
+        return sample_sessions.written(self.calls.shape.life, "store", [*self._creation, *made])
 
     def adopt(self, operation: str) -> None:
-        """Add an operation to the shape if one of the store's methods shows it."""
-        forms = [*self._forms(operation)]
-        for shape in forms:
-            is_sure = operation in self._declared or method_names.is_sure(
-                self.calls.store, operation, shape.methods[operation]
-            )
-            if self._shows(shape, operation, is_sure=is_sure):
-                return
-        # The machine then reports what a method does wrong that used to work, or that is declared.
-        trait = operation.replace("_", "-")
-        contract = self._sampler.code.contract
-        is_owed = trait in contract.provides and trait not in contract.lacks
-        if forms and (operation in self._declared or is_owed):
-            self.calls = dataclasses.replace(self.calls, shape=forms[0])
+        """Add an operation to the shape if a method shows it, or if its failure is a crash."""
+        known = {key: name for key, name in self.calls.shape.methods.items() if key != operation}
+        self.calls = self.calls.changed(methods=known)
+        failures: dict[str, list[_Failure]] = {}
+        for shape in [*self._forms(operation)]:
+            name = shape.methods[operation]
+            failure = self._try(shape, operation)
+            if failure is None:
+                failures.pop(name, None)  # only another way to call it has failed
+                break
+            failures.setdefault(name, []).append(failure)
+            if self._basis(operation, failure) is Basis.LANGUAGE and operation != "set_many":
+                break  # a method with a usual name must not take the place of a broken operator
+        for attempts in failures.values():
+            self._settle(operation, attempts)
+
+    def _settle(self, operation: str, attempts: Sequence[_Failure]) -> None:
+        """Keep a method that has failed so that the machine reports it, or else ask about it."""
+        first = attempts[0]
+        name = first.shape.methods[operation]
+        basis = self._basis(operation, first)
+        is_free = operation not in self.calls.shape.methods
+        kept = next((attempt for attempt in attempts if attempt.is_accident), None)
+        if basis in (Basis.LANGUAGE, Basis.GUESSED) and first.is_unsupported:
+            self.unsupported.add(name)
+        elif is_free and (kept or basis is not Basis.GUESSED):
+            self.calls = dataclasses.replace(self.calls, shape=(kept or first).shape)
+            if basis is Basis.GUESSED:
+                self._unproven.add(operation)
+        elif _trait_of(operation) not in first.shape.code.contract.lacks:
+            meaning = f"as the operation {method_names.call_of(operation)}"
+            made = first.made
+            if "key" in method_names.USUAL[operation].parameters:
+                made = [made[0], *made[2:]]  # the second key would only distract
+            question = guesses.about_method(operation, name, meaning, self.session(made))
+            self.questions.setdefault(name, question)
+
+    def _basis(self, operation: str, failure: _Failure) -> Basis:
+        store = self.calls.store
+        if isinstance(store, Store):
+            return Basis.DECLARED
+        methods = failure.shape.methods
+        is_fixed = method_names.is_fixed(store, methods[operation], methods["set"])
+        if operation == "keys" and not isinstance(store, Mapping):
+            is_fixed &= not failure.has_items  # only a mapping has to iterate over its keys
+        trait = _trait_of(operation)
+        return guesses.basis_of(failure.shape.code, operation, trait=trait, is_fixed=is_fixed)
+
+    def ask(self, used: Collection[str]) -> None:
+        """Report the methods whose samples have failed, unless they are another operation."""
+        for name, question in self.questions.items():
+            if name not in used:
+                question.ask()
+        for name in sorted(self.unsupported.difference(used)):
+            remarks.leave_out(f"{name}()")
+
+    def confirm_time_to_live(self) -> None:
+        """Ask about a parameter of `set` such as `timeout`, unless it makes a key expire."""
+        shape = self.calls.shape
+        parameter = shape.bindings["set"].parameter("ttl")
+        basis = guesses.basis_of(shape.code, "set-ttl", trait=Trait.SET_TTL)
+        # `ttl` is the name that the target's own interface has.
+        if parameter is None or parameter.name.startswith("ttl") or basis is not Basis.GUESSED:
+            return
+
+        def write(calls: Calls, seconds: int) -> None:
+            calls.set(*_PAIRS[0], seconds)
+
+        with recorded.recording() as made:
+            try:
+                self.calls.set(*_PAIRS[1], None)
+                is_shown = _sets_deadline(self.calls, write, is_sure=True)
+            except Exception:  # the parameter may take another kind of value
+                is_shown = _Failure(shape, [*made]).is_accident
+        _forget(self.calls)
+        if is_shown:
+            return
+        self.calls = self.calls.changed(bindings={**shape.bindings, "set": binding.Binding()})
+        if Trait.SET_TTL not in shape.code.contract.lacks:
+            Question(
+                f"is the parameter {parameter.name} of {shape.methods['set']}() a time to live?",
+                self.session([*made]),
+                *(f'{key} = ["{Trait.SET_TTL}"]' for key in ("provides", "lacks")),
+            ).ask()
 
     def _forms(self, operation: str) -> Iterator[Shape]:
         """Yield the shapes with each method that may be the operation, and each way to call it."""
@@ -85,27 +208,30 @@ class MethodSamples:
             yield shape
             if operation == "set_many":
                 yield dataclasses.replace(shape, takes_pairs=True)
+            elif operation == "expire":
+                for unit in {known.units["expire"], Unit.TIMEDELTA} - {shape.units["expire"]}:
+                    yield dataclasses.replace(shape, units={**shape.units, "expire": unit})
+            elif operation == "incr":  # a store may count only from an existing number
+                for kind in (shape.value_type, int):
+                    yield dataclasses.replace(shape, counter_type=kind)
 
-    def _shows(self, shape: Shape, operation: str, *, is_sure: bool) -> bool:
+    def _try(self, shape: Shape, operation: str) -> _Failure | None:
+        """Adopt a shape if its sample shows the operation, and otherwise return the failure."""
         calls = dataclasses.replace(self.calls, shape=shape)
-        shown: Calls | None
-        try:
+        name = shape.methods[operation]
+        is_sure = operation in self._declared or method_names.is_sure(calls.store, operation, name)
+        shown = None
+        # A wrong form can fail in any way, and the record has the error.
+        with recorded.recording() as made, contextlib.suppress(Exception):
             for key, value in _PAIRS:
                 calls.set(key, value, None)
             shown = _SAMPLES[operation](calls, is_sure)
-        except Exception as error:  # a wrong form can fail in any way
-            is_bug = isinstance(error, _OF_ANY_FORM) and accidents.is_inside(shape.code, error)
-            # With a sure name, the operation is kept so that the machine reports the bug.
-            shown = _kept_if(is_sure and is_bug, calls)
-            is_intact = False
-        else:
-            is_intact = shown is not None
         _forget(calls)
         if shown is not None:
             self.calls = shown
-        if not is_intact:  # the method may have done anything to the store
-            self.renew()
-        return shown is not None
+            return None
+        self.renew()  # the method may have done anything to the store
+        return _Failure(shape, [*made])
 
     def is_private(self) -> bool:
         """Return whether a new store is empty, and has nothing of an earlier one."""
@@ -121,10 +247,9 @@ class MethodSamples:
     def _has_keys(self) -> bool:
         for operation in ("length", "keys", "items"):
             for shape in self._forms(operation):
-                if shape.methods[operation] == "size":  # even an empty store may take up bytes
-                    continue
+                calls = dataclasses.replace(self.calls, shape=shape)
                 with contextlib.suppress(Exception):  # the method is not this operation
-                    if dataclasses.replace(self.calls, shape=shape).raw(operation):
+                    if calls.raw(operation) and (operation != "length" or _counts_keys(calls)):
                         return True
         return False
 
@@ -175,10 +300,22 @@ class MethodSamples:
         if operation in OF_WHOLE_STORE and not is_private:
             evidence = f"a new store has data, so that {operation} cannot be tested"
         self._sampler.require(
-            Trait(operation.replace("_", "-")),
-            is_observed=operation in self.calls.shape.methods,
+            _trait_of(operation),
+            is_observed=operation in self.calls.shape.methods and operation not in self._unproven,
             evidence=evidence,
         )
+
+
+def _trait_of(operation: str) -> Trait:
+    return Trait(operation.replace("_", "-"))
+
+
+def _counts_keys(calls: Calls) -> bool:
+    """Return whether the length is a number of keys, and not of the bytes that a store takes up."""
+    calls.set(*_PAIRS[0], None)
+    with_key = calls.raw("length")
+    calls.delete(_KEYS[0])
+    return calls.shape.methods["length"] == "__len__" or with_key == calls.raw("length") + 1
 
 
 def _with_method(shape: Shape, operation: str, name: str, method: Callable[..., Any]) -> Shape:
@@ -215,35 +352,71 @@ def _read(calls: Calls) -> list[object]:
 # Each sample gets a store with `_PAIRS`, and returns it with what it has learned, or else None.
 
 
-def _expire(calls: Calls, _is_sure: bool) -> Calls | None:
+def _expire(calls: Calls, is_sure: bool) -> Calls | None:
     method = getattr(calls.store, calls.shape.methods["expire"])
-    if any(map(TIME_TO_LIVE.fits, binding.match(method, (), leading=2).leading[1:])):
-        return calls
-    calls.expire(_KEYS[0], 2)
-    was_there = calls.get(_KEYS[0]) is not None
-    calls.timeline.wait(5)
-    return _kept_if(was_there and calls.get(_KEYS[0]) is None, calls)
+    durations = binding.match(method, (), leading=2).leading[1:]
+
+    def expire(calls: Calls, seconds: int) -> None:
+        calls.expire(_KEYS[0], seconds)
+
+    is_named = any(map(TIME_TO_LIVE.fits, durations))
+    return _kept_if(_sets_deadline(calls, expire, is_sure=is_sure or is_named), calls)
 
 
-def _ttl(calls: Calls, _is_sure: bool) -> Calls | None:
-    if calls.shape.sets_expiry:
-        calls.set(*_PAIRS[0], 60)
+def _sets_deadline(calls: Calls, change: Callable[[Calls, int], None], *, is_sure: bool) -> bool:
+    """Return whether `change` makes the first key live for another time than the second."""
+    features = calls.shape.code.features(Features)
+    wait_s = _BRIEF_S + 1 + max(features.precision, 1)
+    is_fleeting = 0 < features.lifetime <= wait_s  # then only a later deadline makes a difference
+    change(calls, _LATE_S if is_fleeting else _BRIEF_S)
+    if calls.get(_KEYS[0]) is None:  # the number may be a timestamp
+        return False
+    calls.timeline.wait(wait_s)
+    if (calls.get(_KEYS[0]) is None) != is_fleeting:
+        return True
+    if not is_sure or is_fleeting:
+        return False
+    with recorded.recording():  # nobody would paste such a wait
+        calls.timeline.wait(_LATE_S)
+        return calls.get(_KEYS[0]) is None and calls.get(_KEYS[1]) is not None
+
+
+def _ttl(calls: Calls, is_sure: bool) -> Calls | None:
+    features = calls.shape.code.features(Features)
+    wait_s = 2 * max(features.precision, 1)
+    seconds = 30 * wait_s
+    if calls.shape.sets_deadlines:
+        calls.set_briefly(*_PAIRS[0], round(seconds))
+    elif features.lifetime:
+        seconds = features.lifetime
     else:
-        calls.expire(_KEYS[0], 60)
-    return _kept_if(calls.ttl(_KEYS[0]) in (59, 60), calls)  # a store may round down
+        return _kept_if(is_sure and calls.ttl(_KEYS[0]) is None, calls)
+    first: Any = calls.ttl(_KEYS[0])
+    calls.timeline.wait(wait_s)
+    second: Any = calls.ttl(_KEYS[0]) or 0
+    # A deadline, or the time to live that a key was given, does not count down.
+    counts_down = first is not None and second < first
+    return _kept_if(counts_down and (is_sure or abs(first - seconds) <= wait_s / 2), calls)
 
 
-def _incr(calls: Calls, _is_sure: bool) -> Calls | None:
-    if calls.shape.methods["incr"] != "add":
-        return calls
-    calls.raw("incr", _MISSING, 2)
-    return _kept_if(calls.incr(_MISSING, 3) == 2 + 3, calls)
+def _incr(calls: Calls, is_sure: bool) -> Calls | None:
+    name = calls.shape.methods["incr"]
+    amounts = binding.match(getattr(calls.store, name), (), leading=2).leading[1:]
+    if calls.shape.counter_type is not None:
+        calls.set(_MISSING, "0", None)
+    first = calls.incr(_MISSING, 2)
+    total = calls.incr(_MISSING, 3)
+    # Some stores have counters that are separate from their values.
+    if total == first or calls.get(_MISSING) != str(total):
+        return None
+    is_sure = (is_sure or name != "add") and not any(map(TIME_TO_LIVE.fits, amounts))
+    return _kept_if(is_sure or total == 2 + 3, calls.changed(counter_type=None))
 
 
 def _add(calls: Calls, is_sure: bool) -> Calls | None:
     written, refused = (calls.raw("add", key, "new", None) for key in (_MISSING, _KEYS[0]))
-    is_right = calls.get(_MISSING) == "new" and calls.get(_KEYS[0]) == _VALUES[0]
-    if written is REJECTED or not (is_sure or is_right):
+    has_written = calls.get(_MISSING) == "new"
+    if not has_written or not (is_sure or calls.get(_KEYS[0]) == _VALUES[0]):
         return None
     adds_silently = written is None and refused is REJECTED
     if adds_silently or (written in (True, "OK") and refused in (False, None, REJECTED)):
@@ -253,7 +426,8 @@ def _add(calls: Calls, is_sure: bool) -> Calls | None:
 
 
 def _contains(calls: Calls, _is_sure: bool) -> Calls | None:
-    return _kept_if(isinstance(calls.raw("contains", _KEYS[0]), int), calls)
+    is_there = calls.raw("contains", _KEYS[0])
+    return _kept_if(isinstance(is_there, int) and is_there > 0, calls)
 
 
 def _pop(calls: Calls, is_sure: bool) -> Calls | None:
@@ -264,7 +438,10 @@ def _pop(calls: Calls, is_sure: bool) -> Calls | None:
 
 
 def _length(calls: Calls, is_sure: bool) -> Calls | None:
-    return _kept_if(calls.length() == len(_PAIRS) or is_sure, calls)
+    before = calls.length()
+    calls.delete(_KEYS[0])
+    after = calls.length()
+    return _kept_if((before, after) == (2, 1) or (is_sure and before != after), calls)
 
 
 def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Calls | None]:
@@ -272,7 +449,7 @@ def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Cal
         # A store may list its keys with a prefix, or its values in a wrapper.
         listed = {*getattr(calls, operation)()}
         if is_sure:
-            return _kept_if(listed <= {*expected}, calls)
+            return _kept_if(bool(listed) and listed <= {*expected}, calls)
         return _kept_if(listed == {*expected}, calls)
 
     return sample
@@ -281,7 +458,7 @@ def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Cal
 def _clear(calls: Calls, is_sure: bool) -> Calls | None:
     calls.clear()
     if is_sure:
-        return calls
+        return _kept_if(None in _read(calls), calls)
     return _kept_if(_read(calls) == [None, None] and _still_works(calls), calls)
 
 

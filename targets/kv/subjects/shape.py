@@ -15,6 +15,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sample_sessions import collected
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
     LISTINGS,
@@ -32,6 +33,7 @@ WRITES: Final = ("set", "add", "set_many")
 """The operations whose last argument is a time to live, or None."""
 is_number: Final = re.compile(r"0|[1-9][0-9]*").fullmatch
 """Returns a match if a value is one that a counter can have."""
+MARKER_SHAPE: Final = ", with a marker for a missing key"
 _SHOWN: Final = 60
 _UNTIMED: Final = Binding()
 
@@ -67,12 +69,15 @@ class Shape:
     """Whether `set_many` takes a list of pairs, and not a mapping."""
     batch_report: str = ""
     """The `report_of` a `set_many` that has succeeded, or "" if none has."""
+    marker: object = None
+    """The result of `get` for a missing key."""
 
     @property
     def name(self) -> str:
         """The name that contracts store."""
         types = f"{self.key_type.__name__}, {self.value_type.__name__}"
-        return f"{self.methods['set']}({types}), {self.methods['get']}, {self.methods['delete']}"
+        name = f"{self.methods['set']}({types}), {self.methods['get']}, {self.methods['delete']}"
+        return name if self.marker is None else name + MARKER_SHAPE
 
     @property
     def timed(self) -> frozenset[str]:
@@ -205,20 +210,29 @@ class Calls:
         try:
             result = call(self.bound(name, *arguments))
             if (name in LISTINGS or name == "get_many") and not _is_complete(name, result):
-                collect = _collected if isinstance(result, AsyncIterable) else list
+                collect = collected if isinstance(result, AsyncIterable) else list
                 result = call(collect, result)
         except RejectionError as rejection:
             if name in OF_WHOLE_STORE or name == "commit":  # there is no argument to reject
                 raise rejection.error from None
+            is_operator = self.shape.methods[name] == "__contains__"
+            if is_operator and self._names_key(rejection.error, arguments):
+                raise rejection.error from None
             return REJECTED
         except KeyError as error:
-            if name in WRITES or not self._names_key(error, arguments):
+            if not self._may_miss(name) or not self._names_key(error, arguments):
                 raise
             return REJECTED  # the key is missing
         return result
 
-    def _names_key(self, error: KeyError, arguments: Sequence[Any]) -> bool:
-        if not arguments or len(error.args) != 1:
+    def _may_miss(self, name: str) -> bool:
+        """Return whether an operation may report a missing key with KeyError."""
+        if name == "get" and self.shape.methods[name] == "get":
+            return not isinstance(self.store, Mapping)
+        return name not in (*WRITES, "contains")
+
+    def _names_key(self, error: BaseException, arguments: Sequence[Any]) -> bool:
+        if not isinstance(error, KeyError) or not arguments or len(error.args) != 1:
             return False
         keys = arguments[:1] if isinstance(arguments[0], str) else arguments[0]
         return self._key(error.args[0]) in keys
@@ -227,7 +241,8 @@ class Calls:
         return _text(key, self.shape.key_type)
 
     def _value(self, value: object) -> str | None:
-        if value is None or value is REJECTED:
+        marker = self.shape.marker
+        if value is None or value is REJECTED or (type(value) is type(marker) and value == marker):
             return None
         return _text(value, self.shape.value_type)
 
@@ -401,7 +416,3 @@ def _is_complete(name: str, result: object) -> bool:
     if name == "get_many" and isinstance(result, Mapping):
         return True
     return type(result) in (list, tuple) or not isinstance(result, Iterable | AsyncIterable)
-
-
-async def _collected(items: AsyncIterable[object]) -> list[object]:
-    return [item async for item in items]

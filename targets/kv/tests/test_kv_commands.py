@@ -46,6 +46,11 @@ class Store:
 class Expiring(Store):
     expire = Store.touch
 """
+LEASING = """
+class Store(dict):
+    def touch(self, job, timeout):
+        self.lease = job, timeout
+"""
 LAZY_GLOBAL = """
 
 class Lazy:
@@ -103,6 +108,16 @@ def test_a_run_leaves_a_lazy_global_alone_and_names_an_unknown_method(tmp_path):
     assert list(farm.crashes) == [STORED["Store"]["facts"]["id"]], done.stdout + done.stderr
     assert '>>> store.set("a", b"")' in done.stdout
     assert "bump(), which the run never called" in done.stdout
+
+
+def test_every_run_shows_a_question_once_and_has_it_in_its_events(tmp_path):
+    farm = farm_with(tmp_path, LEASING, "concurrent = true")
+    for _ in range(2):
+        done = farm.fuzz("run", "kv", *BRIEFLY, "10")
+
+        assert done.code == 0, done.stdout + done.stderr
+        assert done.stdout.count('\n  >>> store.touch("sample", 3)\n') == 1, done.stdout
+        assert 'set methods.expire = "touch"' in farm.said("JobFinished")[-1]["note"]
 
 
 def test_a_method_of_the_selection_is_saved(tmp_path):

@@ -27,6 +27,7 @@ BUGS = {
         *("deletes-while-iterating", "clear-keeps-timed", "sweeps-early", "sweep-stops"),
         *("batch-sees-expired", "batch-ignores-ttl", "batch-stops"),
     ),
+    # Without the declaration, this is a question: see `test_kv_guesses.py`.
     (stores.Cache, "provides=set-many"): ("batch-writes-nothing",),
     (stores.Renamed, RENAMED): ("touch-revives",),
     (stores.Recent, "capacity=4&evicts=lru"): ("read-is-no-use", "overwrite-is-no-use"),

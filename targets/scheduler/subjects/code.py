@@ -5,6 +5,7 @@ Signatures show which arguments the code takes, and samples show how it represen
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import functools
@@ -13,16 +14,30 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import uncalled_methods
+from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+    accidents,
+    guesses,
+    life_cycle,
+    sample_sessions,
+    uncalled_methods,
+)
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Features, NextTime, Parts, Trait
+from fuzzfarm.targets.scheduler.subjects import code_guesses
 from fuzzfarm.targets.scheduler.subjects.code_methods import roles_of
-from fuzzfarm.targets.scheduler.subjects.code_samples import SAMPLE, SAMPLE_S, shapes_of
+from fuzzfarm.targets.scheduler.subjects.code_samples import (
+    FURTHER_SAMPLES,
+    SAMPLE,
+    SAMPLE_S,
+    name_of,
+    shapes_of,
+)
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, forms_for, in_form
 from fuzzfarm.targets.toolkit import calls as recorded
@@ -120,6 +135,7 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
     if code.is_method:
         call = "Cron(expression).next_time(after)"
     wrong: dict[str, Parts] = {}
+    questions = []
     for form in forms_for(calls):
         conveys_zone = form is Form.AWARE or (form.is_number and takes_zone)
         if features.zones and not conveys_zone:
@@ -145,12 +161,45 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
             form=form,
             calls={"create": calls[0], "next_time": calls[-1]},
         )
-        if found == moment_of(SAMPLE_S + 30):
+        if question := _doubt_about(code, ask, shape):
+            questions.append(question)
+        elif found == moment_of(SAMPLE_S + 30):
             yield shape, parts
         else:
             wrong[shape] = parts
     # A wrong time is for the check to report, because a bug must not look like a wrong shape.
     yield from sorted(wrong.items(), key=lambda item: item[0] != code.contract.shape)
+    if questions:
+        raise questions[0].as_error(code)
+
+
+def _doubt_about(code: Code, ask: Callable[..., object], shape: str) -> Question | None:
+    """Return a question unless a further sample shows that a function reads cron expressions."""
+    if guesses.basis_of(code, "next_time") is not Basis.GUESSED:
+        return None
+    after = moment_of(SAMPLE_S)
+    sessions = []
+    for expression, delay_s in FURTHER_SAMPLES.items():
+        found = None
+        with (
+            Timeline(begin_s=SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline,
+            recorded.recording() as made,
+            contextlib.suppress(Exception),  # the record has the error
+        ):
+            found = _time_in(ask(timeline, expression, after), after)
+        # A time that is wrong by a minute, or by whole hours, is for the check to report.
+        if found is not None and (found.timestamp() - SAMPLE_S - delay_s + 60) % 3600 <= 120:
+            return None
+        if any(accidents.is_accident_of_guess(code, call) for call in made):
+            return None
+        variable = "cron" if code.is_method else ""
+        sessions.append(sample_sessions.written(life_cycle.LifeCycle(code), variable, [*made]))
+    return Question(
+        "is it meant to take a cron expression of five fields, and to return its next time?",
+        sessions[0],
+        f'shape = "{shape}"',
+        "write an adapter with `fuzz new scheduler`",
+    )
 
 
 def _calls_of_function(code: Code, features: Features) -> list[Binding]:
@@ -211,8 +260,9 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
 
 
 def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
-    for name, shape in shapes_of(sampler, features):
-        called = [method.name for method in shape.methods.values()]
+    for fit in shapes_of(sampler, features):
+        shape = code_guesses.confirmed(fit)
+        called = [*(method.name for method in shape.methods.values()), *shape.asked]
         if shape.reports_runs:
             called.append("runs")
         uncalled_methods.report(
@@ -234,7 +284,7 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
             calls={"create": shape.constructor, **calls},
             shape=shape,
         )
-        yield name, parts
+        yield name_of(fit.shape, fit.operation), parts
 
 
 def _behaviors(sampler: Sampler, shape: Shape) -> Iterator[Behavior]:

@@ -10,7 +10,9 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+    life_cycle,
+)
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
@@ -21,9 +23,14 @@ from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor
 from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
+from fuzzfarm.targets.toolkit import calls as recorded
+from fuzzfarm.targets.toolkit.calls import Call
 
 SAMPLE: Final = "* * * * *"
 SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
+FURTHER_SAMPLES: Final = {"5 4 * * *": 57_870, "7 * * * *": 390}
+"""Expressions with the seconds until they are due. Any code that counts minutes fits `SAMPLE`."""
+_MOST_CALLS: Final = 200
 SAMPLE_DELAY_S: Final = 120
 """The interval of a sample job, and the time until a sample job with one due time is due."""
 TICKS_S: Final = {
@@ -32,6 +39,25 @@ TICKS_S: Final = {
     "add_once": (60, 120, 121, 200, 240, 241, 361),
 }
 """The seconds from adding a sample job to each tick, so that one bug cannot hide the shape."""
+
+
+Preparation = Callable[[OwnScheduler], object]
+
+
+class Story(NamedTuple):
+    """The calls of a further sample."""
+
+    made: Sequence[Call]
+    delays_s: Sequence[float] | None
+    """The seconds until each run of the job, or None if a call has raised an exception."""
+
+
+class Fit(NamedTuple):
+    """A shape in which one operation adds a job that runs."""
+
+    trial: Trial
+    shape: Shape
+    operation: str
 
 
 class _Runs(NamedTuple):
@@ -66,8 +92,8 @@ class _Watched(OwnScheduler):
         return super()._run(name)
 
 
-def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape]]:
-    """Yield the ways to use a class in which it runs a job, with their names."""
+def shapes_of(sampler: Sampler, features: Features) -> Iterator[Fit]:
+    """Yield the ways to use a class in which it runs a job."""
     code = sampler.code
     methods = methods_of(code, features)
     constructor = constructor_of(code, methods)
@@ -112,10 +138,10 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[tuple[str, Shape
                 if life_cycle.is_awaited(code) and not style.is_asynchronous:
                     continue
             draft = dataclasses.replace(style, form=form)
-            trial = _Trial(sampler, features, opening)
+            trial = Trial(sampler, features, opening)
             for operation in first:
                 if (shape := trial.fitted(draft, operation)) is not None:
-                    yield name_of(shape, operation), trial.completed(shape, operation)
+                    yield Fit(trial, shape, operation)
 
 
 def name_of(shape: Shape, operation: str) -> str:
@@ -142,31 +168,18 @@ def _openings(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Trial:
+class Trial:
     """The samples with one way to open the scheduler."""
 
     sampler: Sampler
     features: Features
     opening: Mapping[str, str]
 
-    def completed(self, shape: Shape, known: str) -> Shape:
-        """Return a shape with the other methods that add a job, as far as they fit a sample."""
-        for operation in ADDING:
-            if operation == known or operation not in shape.methods:
-                continue
-            fitted = self.fitted(shape, operation)
-            declared = shape.code.methods.get(operation)
-            if fitted is None and declared:
-                raise MisfitError(f"methods.{operation} names {declared!r}, but its job never runs")
-            others = {key: method for key, method in shape.methods.items() if key != operation}
-            shape = fitted or dataclasses.replace(shape, methods=others)
-        return shape
-
     def fitted(self, shape: Shape, operation: str) -> Shape | None:
         """Return the shape in which an operation adds a job that runs, or None."""
         method = shape.methods[operation]
         wrong = None
-        for unit in _units(method, operation, shape.form):
+        for unit in units_of(method, operation, shape.form):
             methods = {**shape.methods, operation: dataclasses.replace(method, unit=unit)}
             candidate = dataclasses.replace(shape, methods=methods)
             runs = self.sampler.attempt(
@@ -202,14 +215,27 @@ class _Trial:
             runs = self._observe(shape, operation)
         return runs
 
-    def _observe(self, shape: Shape, operation: str) -> _Runs:
+    def story(self, shape: Shape, operation: str, prepare: Preparation) -> Story:
+        """Return the outcome of a further sample, in which `prepare` adds the job."""
+        delays_s = None
+        # A wrong guess can fail in any way, and the record has the error.
+        with recorded.recording(_MOST_CALLS) as made, contextlib.suppress(Exception):
+            delays_s = self._observe(shape, operation, prepare).delays_s
+        return Story([*made], delays_s)
+
+    def _observe(self, shape: Shape, operation: str, prepare: Preparation | None = None) -> _Runs:
         """Add a job, and let time pass. Only a scheduler without timers gets ticks."""
         delays_s: list[float] = []
         with Timeline(
             begin_s=SAMPLE_S, is_asynchronous=shape.is_asynchronous, has_threads=True
         ) as timeline:
-            scheduler = _Watched(dataclasses.replace(shape, has_threads=True), timeline, self._open)
-            add_sample(scheduler, operation)
+            threaded = dataclasses.replace(shape, has_threads=True)
+            if prepare is None:
+                scheduler = _Watched(threaded, timeline, self._open)
+                add_sample(scheduler, operation)
+            else:  # the life cycle is known by now, and a new attempt would hide its calls
+                scheduler = _Watched(threaded, timeline)
+                prepare(scheduler)
             for tick_s in TICKS_S[operation]:
                 _wait_until(tick_s, scheduler, timeline)
                 if not shape.has_timers:
@@ -217,7 +243,7 @@ class _Trial:
                     delays_s += [timeline.elapsed_s] * names.count("a")
                 called = scheduler.take_runs()
                 delays_s += (run.at_s - SAMPLE_S for run in called if run.name == "a")
-                if delays_s and operation == "add":
+                if delays_s and operation == "add" and prepare is None:
                     break
             has_threads = timeline.has_started_threads
         if shape.has_timers and "run_due" in shape.methods and not any(delays_s):
@@ -273,7 +299,8 @@ def add_sample(scheduler: OwnScheduler, operation: str) -> None:
         scheduler.add_once("a", moment_of(SAMPLE_S + SAMPLE_DELAY_S))
 
 
-def _units(method: Method, operation: str, form: Form) -> Sequence[Form | Span | None]:
+def units_of(method: Method, operation: str, form: Form) -> Sequence[Form | Span | None]:
+    """Return the representations of a job's interval or due time, beginning with the likeliest."""
     if operation == "add":
         return [None]
     if operation == "add_interval":

@@ -50,6 +50,8 @@ class Shape:
     """Whether it is a program with timers, which is asked for its runs after each wait."""
     has_callbacks: bool = False
     """Whether it reports runs by calling back, rather than in the result of a tick."""
+    ignores_callbacks: bool = False
+    """Whether only some kinds of job have a callback, so that a tick's result counts for all."""
     awaits_callbacks: bool = False
     needs_coroutine_functions: bool = False
     """Whether it rejects, or never calls, a plain function as a callback."""
@@ -58,6 +60,9 @@ class Shape:
     waits_one_interval: bool = False
     announced: object = ""
     """An example of the name or the job that the callback for all jobs gets."""
+
+    asked: tuple[str, ...] = ()
+    """The methods that are left out, and that a question is about."""
 
     @property
     def is_program(self) -> bool:
@@ -272,6 +277,8 @@ class OwnScheduler:
 
     def _run(self, name: str) -> _Result:
         """Record a run. A job that is awaited acts only then, like a coroutine function."""
+        if self._shape.ignores_callbacks:
+            return _Result(functools.partial(self._act_awaited, name, None))
         behavior = self._behaviors.get(name)
         if behavior is Behavior.REMOVES_ITSELF:
             del self._behaviors[name]

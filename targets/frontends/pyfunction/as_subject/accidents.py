@@ -57,6 +57,22 @@ def is_accident(code: Code, call: Call) -> bool:
     return not isinstance(error, AssertionError)  # an assertion may check the type of an argument
 
 
+def is_accident_of_guess(code: Code, call: Call) -> bool:
+    """Return whether a call has raised by accident, even if its method has another meaning.
+
+    A method `pop(queue)` may raise IndexError for a key. No argument explains a NameError.
+    """
+    error = call.value
+    if isinstance(error, NotImplementedError) or not is_accident(code, call):
+        return False
+    if isinstance(error, TypeError):  # a decorator may hide that the method needs more arguments
+        return not call.arguments and "argument" not in str(error)
+    is_unrelated = isinstance(error, NameError | ZeroDivisionError | RuntimeError)
+    if isinstance(error, AttributeError):
+        is_unrelated = error.obj is not None and code.is_own(type(error.obj).__module__)
+    return is_unrelated or not (call.arguments or call.keywords)
+
+
 def _fits_hints(code: Code, call: Call) -> bool | None:
     """Return whether the only argument of a call has its hinted type, or None if that is open."""
     hints = code.hints_of_required(call.operation)

@@ -1,0 +1,197 @@
+"""Tests the meanings that the names of a scheduler's methods suggest, once one adds a job."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses, sample_sessions
+from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.interface import ADDING
+from fuzzfarm.targets.scheduler.subjects.code_methods import Method
+from fuzzfarm.targets.scheduler.subjects.code_samples import (
+    FURTHER_SAMPLES,
+    SAMPLE_S,
+    Fit,
+    Story,
+    add_sample,
+    units_of,
+)
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
+from fuzzfarm.targets.toolkit.calls import Call, Ending
+
+_MEANINGS: Final = {
+    "add": "to add a cron job",
+    "add_interval": "to add a job that repeats",
+    "add_once": "to add a job that runs once",
+    "pause": "to keep a job from running",
+    "restart": "to keep the jobs",
+}
+
+
+def confirmed(fit: Fit) -> Shape:
+    """Return the shape without the guesses that samples contradict, and ask about those.
+
+    Raise FarmError if no check can run without one of them.
+    """
+    return _Guesses(fit).confirmed()
+
+
+class _Guesses:
+    """The further samples of one scheduler."""
+
+    def __init__(self, fit: Fit) -> None:
+        self._trial, self._shape, self._known = fit
+        self._code = fit.shape.code
+        self._asked: list[tuple[str, Question]] = []
+
+    def confirmed(self) -> Shape:
+        if self._known == "add":
+            self._confirm_expressions()
+        self._confirm_removal()
+        for operation in ADDING:
+            if operation != self._known and operation in self._shape.methods:
+                self._confirm_adding(operation)
+        if "pause" in self._shape.methods:
+            self._confirm_change("pause", should_run=False)
+        if "restart" in self._shape.methods:
+            self._confirm_change("restart", should_run=True)
+        used = {method.name for method in self._shape.methods.values()}
+        # A name such as `add_job` is tried for every kind of job, and needs to add only one.
+        asked = {name: question for name, question in self._asked[::-1] if name not in used}
+        for question in reversed(asked.values()):
+            question.ask()
+        return dataclasses.replace(self._shape, asked=(*self._shape.asked, *asked))
+
+    def _confirm_expressions(self) -> None:
+        """Raise FarmError unless the expression of a job has an effect on its runs."""
+        if guesses.basis_of(self._code, "add") is not Basis.GUESSED:
+            return
+        usual = self._after("")
+        stories = []
+        for expression in FURTHER_SAMPLES:
+            story = self._trial.story(self._shape, "add", functools.partial(_add, expression))
+            if story.delays_s not in (None, usual.delays_s) or self._is_accident(story):
+                return
+            stories.append(story)
+        name = self._shape.methods["add"].name
+        raise Question(
+            f"is {name}() meant to take a cron expression of five fields?",
+            self._session(stories[0]),
+            f'methods.add = "{name}"',
+            'set methods.add = "", or write an adapter with `fuzz new scheduler`',
+        ).as_error(self._code)
+
+    def _confirm_removal(self) -> None:
+        """Raise FarmError if a job goes on running after a method such as `cancel`."""
+        name = self._shape.methods["remove"].name
+        # `remove` is the name that the target's own interface has.
+        if name.startswith("remove") or guesses.basis_of(self._code, "remove") is not Basis.GUESSED:
+            return
+        story = self._after("remove")
+        if story.delays_s and max(story.delays_s) > 0:
+            raise Question(
+                f"is {name}() meant to remove a job? The job still runs.",
+                self._session(story),
+                f'methods.remove = "{name}"',
+                "name the right method there",
+            ).as_error(self._code)
+
+    def _confirm_adding(self, operation: str) -> None:
+        shape = self._shape
+        fitted = self._trial.fitted(shape, operation)
+        if fitted is not None and fitted.has_callbacks != shape.has_callbacks:
+            # The checks count runs in one way, and only a tick's result can cover both kinds.
+            fitted = self._trial.fitted(_by_results(shape), self._known)
+            fitted = fitted and self._trial.fitted(fitted, operation)
+        if fitted is not None:
+            self._shape = fitted
+            return
+        method = shape.methods[operation]
+        attempts = []
+        for unit in units_of(method, operation, shape.form):
+            candidate = _with_method(shape, operation, dataclasses.replace(method, unit=unit))
+            adding = functools.partial(add_sample, operation=operation)
+            attempts.append((candidate, self._trial.story(candidate, operation, adding)))
+        # An accident is the best evidence, and an error for a wrong unit is the worst.
+        candidate, story = max(
+            attempts, key=lambda pair: (self._is_accident(pair[1]), pair[1].delays_s is not None)
+        )
+        is_shared = sum(other.name == method.name for other in shape.methods.values()) > 1
+        is_crash = self._is_accident(story) and not is_shared
+        if is_crash or self._basis(operation) is Basis.DECLARED:
+            self._shape = candidate  # the check reports the failure
+        else:  # the loss of a kind of job that was shown is that of a trait
+            self._leave_out(operation, story)
+
+    def _confirm_change(self, operation: str, *, should_run: bool) -> None:
+        if self._basis(operation) is not Basis.GUESSED:
+            return
+        story = self._after(operation)
+        if self._is_accident(story):
+            return  # the check reports it
+        if story.delays_s is None or any(story.delays_s) != should_run:
+            self._leave_out(operation, story)
+
+    def _leave_out(self, operation: str, story: Story) -> None:
+        shape = self._shape
+        name = shape.methods[operation].name
+        is_answered = _trait_of(operation) in self._code.contract.lacks
+        if self._basis(operation) is Basis.GUESSED and not is_answered:
+            session = self._session(story)
+            question = guesses.about_method(operation, name, _MEANINGS[operation], session)
+            self._asked.append((name, question))
+        gone = ("pause", "resume") if operation == "pause" else (operation,)
+        methods = {key: method for key, method in shape.methods.items() if key not in gone}
+        self._shape = dataclasses.replace(shape, methods=methods)
+
+    def _basis(self, operation: str) -> Basis:
+        return guesses.basis_of(self._code, operation, trait=_trait_of(operation))
+
+    def _after(self, change: str) -> Story:
+        """Return the runs of a sample job after an operation, or after none."""
+
+        def prepare(scheduler: OwnScheduler) -> None:
+            add_sample(scheduler, self._known)
+            if change == "restart":
+                scheduler.restart(moment_of(SAMPLE_S))
+            elif change:
+                getattr(scheduler, change)("a")
+
+        return self._trial.story(self._shape, self._known, prepare)
+
+    def _is_accident(self, story: Story) -> bool:
+        return any(accidents.is_accident_of_guess(self._code, call) for call in story.made)
+
+    def _session(self, story: Story) -> list[str]:
+        life = self._shape.life
+        made = [call for call in story.made if call.operation != life.closing]
+        return sample_sessions.written(life, "scheduler", _with_one_tick(made, self._shape))
+
+
+def _with_one_tick(made: Sequence[Call], shape: Shape) -> list[Call]:
+    """Return the calls without the ticks, except the first that has an answer, or else the last."""
+    own = [call for call in made if call.function is not list]
+    ticks = [call for call in own if call.operation == shape.tick_name]
+    answering = (call for call in ticks if call.ending is not Ending.RESULT or call.value)
+    shown = next(answering, ticks[-1] if ticks else None)
+    return [call for call in own if call is shown or call.operation != shape.tick_name]
+
+
+def _trait_of(operation: str) -> str:
+    return operation.replace("_", "-")
+
+
+def _add(expression: str, scheduler: OwnScheduler) -> None:
+    scheduler.add("a", expression, moment_of(SAMPLE_S), "UTC")
+
+
+def _by_results(shape: Shape) -> Shape:
+    return dataclasses.replace(shape, ignores_callbacks=True, has_callbacks=False)
+
+
+def _with_method(shape: Shape, operation: str, method: Method) -> Shape:
+    return dataclasses.replace(shape, methods={**shape.methods, operation: method})
