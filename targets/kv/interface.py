@@ -200,9 +200,15 @@ class Implementation:
     """Whether it has threads that wait for a time."""
     runs_timers: bool = False
     """Whether those waits take virtual time."""
+    parks_threads: bool = False
+    """Whether its threads would otherwise go on waking in real time, after their test case."""
     aliases: Mapping[Aliases, Implementation] = dataclasses.field(default_factory=dict)
     """The same store, called through its second methods."""
 
     def timeline(self, kind: type[Timeline] = Timeline) -> Timeline:
         """Return the virtual time for one test case."""
-        return kind(is_asynchronous=self.is_asynchronous, has_threads=self.runs_timers)
+        return kind(
+            is_asynchronous=self.is_asynchronous,
+            has_threads=self.runs_timers,
+            parks_threads=self.parks_threads,
+        )

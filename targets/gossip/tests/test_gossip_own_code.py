@@ -1,5 +1,6 @@
 """`gossip@MODULE:NAME` passes on correct nodes of both shapes, and finds their bugs."""
 
+import collections
 import os
 import pathlib
 import shutil
@@ -15,7 +16,7 @@ from fuzzfarm.targets.gossip.checks.machine import machine
 from fuzzfarm.targets.gossip.tests import samples
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines, own_code
-from fuzzfarm.targets.toolkit import stories
+from fuzzfarm.targets.toolkit import remarks, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SOON = "converges-within=20&detects-within=12"
@@ -33,6 +34,25 @@ TURNS = [("take_turns", {"one": 1, "other": 1, "key": "x", "late": False})]
 
 def machine_of(node, declarations=""):
     return machine(own_code.jobs("gossip", node, declarations)[1])
+
+
+class DeletesMembers(samples.Replica):
+    def delete(self, key):
+        self.seen.pop(key, None)
+
+
+@pytest.mark.parametrize(
+    ("declaration", "deletes", "asks"),
+    [("", False, True), ("&lacks=delete", False, False), ("&provides=delete", True, False)],
+)
+def test_a_delete_that_keeps_its_key_is_a_question_until_it_is_answered(
+    declaration, deletes, asks, monkeypatch
+):
+    monkeypatch.setattr(remarks, "_counts", collections.Counter())
+    _, subject = own_code.jobs("gossip", DeletesMembers, PUBLISHER + declaration)
+
+    assert subject.deletes is deletes
+    assert ('>>> node.delete(key="sample")' in remarks.describe()) is asks
 
 
 def play(node, declarations, steps, *, is_brief=False):

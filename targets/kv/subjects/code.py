@@ -116,8 +116,9 @@ def adapt(sampler: Sampler) -> Implementation:
         takes_memory_limit=takes_memory_limit,
         is_asynchronous=_is_asynchronous(samples.calls),
         sweeps_completely=sweeps_completely,
-        has_timers=timers is not Timers.NONE,
+        has_timers=timers in (Timers.OPTIONAL, Timers.NEEDED),
         runs_timers=timers is Timers.NEEDED,
+        parks_threads=timers is not Timers.NONE and not is_awaited,
     )
     return _with_aliases(subject, second_methods)
 
@@ -160,7 +161,9 @@ def _is_asynchronous(calls: Calls) -> bool:
 
 def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> MethodSamples:
     """Make a first store, and find the types with which it writes and reads a key."""
-    make = sampler.attempt(lambda: _factory(sampler.code))
+    factory = functools.partial(_factory, sampler.code)
+    # Only a method runs code here. A message about a misfit would show any attempt as a sample.
+    make = sampler.attempt(factory) if sampler.code.is_method else factory()
     if isinstance(make, Exception):
         raise MisfitError
     instance = life_cycle.learn(sampler, make, timeline, is_persistent=features.persistent)

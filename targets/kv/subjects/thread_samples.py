@@ -19,6 +19,8 @@ class Timers(enum.Enum):
     """The part that the timers of a store's threads play."""
 
     NONE = enum.auto()
+    POLLING = enum.auto()
+    """They wake too often to be run, and a key also expires without them."""
     OPTIONAL = enum.auto()
     """They tidy up, but a key also expires without them."""
     NEEDED = enum.auto()
@@ -51,4 +53,5 @@ def timers_of(shape: Shape, features: Features, *, is_asynchronous: bool) -> Tim
             return Timers.NEEDED
         if wakeups <= _MOST_WAKEUPS_PER_S * waited_s:
             return Timers.OPTIONAL
+        return Timers.POLLING
     return Timers.NONE

@@ -142,7 +142,13 @@ def test_a_story_has_only_the_steps_that_it_needs(monkeypatch):
             ("a query for the time to live", "a time to live"),
         ),
         (Faulty, "", "counts-text", [("set", "b", "y", None), ("incr", "b", 2)], ("a counter",)),
-        (Strict, "", "keeps", [("set", "b", "y", 60), ("delete", "b")], ("a deletion",)),
+        (
+            Strict,
+            "methods.delete=remove",
+            "keeps",
+            [("set", "b", "y", 60), ("delete", "b")],
+            ("a deletion",),
+        ),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )

@@ -2,6 +2,9 @@
 
 import asyncio
 import datetime
+import subprocess
+import sys
+import threading
 import time
 
 import pytest
@@ -167,6 +170,27 @@ class Counter:
         return len(key)
 
 
+class Polling(dict):
+    """A store with a thread that never ends."""
+
+    def __init__(self):
+        threading.Thread(target=self.poll, daemon=True).start()
+
+    def poll(self):
+        while True:
+            time.sleep(0.01)
+
+
+class Sized(dict):
+    def __init__(self, size):
+        self.size = size
+
+
+class InDatabase(dict):
+    def __init__(self, dbpath):
+        self.path = dbpath
+
+
 def released():
     store = Lazy()
     return python_client.Store(
@@ -233,6 +257,40 @@ def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
     search(Lazy)
 
 
+def test_a_path_is_recognized_without_an_underscore_in_its_name():
+    assert jobs("kv", InDatabase)[1].takes_path
+
+
+THREAD_COUNTS = """
+import threading
+from fuzzfarm.targets.kv.tests import test_kv_own_code as tests
+from fuzzfarm.targets.support.platform import procfs
+
+state = tests.machine(tests.jobs("kv", tests.Polling)[1])
+before = threading.active_count()
+tests.machines.run(state, 10, 1)
+print(threading.active_count() - before)
+
+size = procfs.address_space_bytes()
+threading.stack_size(1 << 20)
+for _ in range(8):
+    threading.Thread(target=threading.Event().wait, daemon=True).start()
+print((procfs.address_space_bytes() - size) >> 20)
+"""
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits the address space")
+def test_the_threads_of_a_store_end_with_their_case_and_take_little_address_space():
+    done = subprocess.run(
+        [sys.executable, "-c", THREAD_COUNTS], capture_output=True, text=True, check=True
+    )
+    further_threads, further_mib = map(int, done.stdout.split())
+
+    assert further_threads == 0
+    assert further_mib < 64
+
+
 def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
     state = machine(jobs("kv", Fleeting, "lifetime=30&capacity=4")[1])()
     try:
@@ -250,6 +308,7 @@ def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
     [
         (Counter, r"Counter has no suitable method set or delete.*get\(key\).*fuzz new kv"),
         (WithRecords, r"and then get returns .*\[b'value'\].*fuzz new kv"),
+        (Sized, "it needs the argument 'size'"),
         (Fleeting, "declare lifetime = SECONDS"),
     ],
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import os
 import threading
 import time
@@ -17,6 +18,16 @@ LONGEST_WORK_S: Final = 5.0
 _POLL_S: Final = 0.00005
 _QUIET_POLLS: Final = 2
 """A thread that waits for the interpreter's lock also sleeps, but is woken by the first poll."""
+_M_ARENA_MAX: Final = -8
+
+
+def share_heap() -> None:
+    """Keep glibc from reserving 64 MiB for each thread, which counts against the memory limit.
+
+    A dozen threads that a deadlock has left behind would otherwise use up a worker's limit.
+    """
+    if mallopt := getattr(ctypes.CDLL(None), "mallopt", None):
+        mallopt(_M_ARENA_MAX, 1)
 
 
 def wait_until_idle(is_done: Callable[[], object] = lambda: False) -> None:

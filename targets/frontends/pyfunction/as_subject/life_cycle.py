@@ -22,9 +22,10 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 OPERATIONS: Final = ("open", "close")
 """The keys of the setting `methods` that concern the life cycle."""
 FILE_NAME: Final = "data"
-_FOLDER: Final = Role("folder", r"(\w+_)?(folder|directory|dir|dirname)")
+_FOLDER: Final = Role("folder", r"(\w+_|db|data|cache)?(folder|directory|dir|dirname)")
 _PATH: Final = Role(
-    "path", r"(\w+_)?(path|file|filename|file_name|filepath)|fname|location|root|database|db"
+    "path",
+    r"(\w+_|db|data|cache)?(path|file|filename|file_name|filepath)|fname|location|root|database|db",
 )
 _OPENING: Final = ("__aenter__", "open", "connect", "start", "init", "initialize")
 _CLOSING: Final = ("aclose", "close", "shutdown", "stop", "disconnect", "__aexit__", "__exit__")
@@ -188,6 +189,10 @@ def learn(
             raise opened
         if not isinstance(opened, Exception):
             return opened
+    if unknown := binding.match(make, [_FOLDER, _PATH]).unknown:
+        raise MisfitError(
+            f"it needs the argument {unknown[0]!r}, so name a function or subclass that passes one"
+        )
     raise MisfitError
 
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import code_of
 from fuzzfarm.targets.support.temporary_folders import own_folder
-from fuzzfarm.targets.toolkit.world import surroundings
+from fuzzfarm.targets.toolkit.world import other_threads, surroundings
 from fuzzfarm.targets.toolkit.world.thread_timers import ThreadTimers
 
 if TYPE_CHECKING:
@@ -32,6 +32,7 @@ class Timeline:
 
     With `is_asynchronous`, calls run on a simulated event loop, whose timers follow the clock.
     With `has_threads`, so do the timed waits of the threads that those calls start.
+    `parks_threads` instead leaves those threads asleep, and ends them with the context.
     """
 
     def __init__(
@@ -41,6 +42,7 @@ class Timeline:
         seed: int = 0,
         is_asynchronous: bool = False,
         has_threads: bool = False,
+        parks_threads: bool = False,
     ) -> None:
         self._begin_s = begin_s
         self._seed = seed
@@ -49,7 +51,8 @@ class Timeline:
         self._world: World | None = None
         self._cleanup = contextlib.ExitStack()
         self._closings: list[Callable[[], object]] = []
-        self._threads = ThreadTimers(_ThreadClock(self)) if has_threads else None
+        self._threads = ThreadTimers(_ThreadClock(self)) if has_threads or parks_threads else None
+        self._wakes_threads = has_threads
         self._loop_timers = 0
 
     def __enter__(self) -> Self:
@@ -139,7 +142,7 @@ class Timeline:
         with self._calling():
             if self._world is not None:
                 self._world.run(seconds)
-            elif self._threads is not None:
+            elif self._threads is not None and self._wakes_threads:
                 self._threads.run_until(self.elapsed_s + seconds)
             else:
                 self._waited_s += seconds
@@ -221,6 +224,7 @@ def _scratch(_process: int) -> pathlib.Path:
 def imported(record: Mapping[str, Any]) -> Code:
     """Import the user's code so that it reads a virtual clock, even one that it binds at once."""
     surroundings.install()
+    other_threads.share_heap()
     code = code_of(record)
     surroundings.install(code.modules)
     return code
