@@ -47,6 +47,7 @@ from fuzzfarm.targets.kv.subjects.thread_samples import Timers, timers_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 
 __all__ = ["SHAPES", "Calls", "OwnStore", "Shape", "adapt"]
 
@@ -188,6 +189,8 @@ def _with_marker(calls: Calls) -> Calls:
     code = calls.shape.code
     if code.contract.shape and not code.contract.shape.endswith(MARKER_SHAPE):
         return calls  # an earlier version returned None, so a marker is a regression
+    if isinstance(calls.store, Store | RemoteObject):
+        return calls  # their interfaces specify None
     try:
         with recorded.recording() as made:
             marker, other = (calls.raw("get", key) for key in ("missing", "absent"))

@@ -85,6 +85,8 @@ class MethodSamples:
         self._sampler = sampler
         self._declared = declared
         self._creation: Sequence[Call] = ()
+        self._durations = [TIME_TO_LIVE]
+        """The role of a time to live, unless `set` has shown that its name means something else."""
         self._unproven: set[str] = set()
         """The guessed operations that are kept only for an accident, and so are no traits."""
         self.questions: dict[str, Question] = {}
@@ -148,7 +150,7 @@ class MethodSamples:
 
     def _basis(self, operation: str, failure: _Failure) -> Basis:
         store = self.calls.store
-        if isinstance(store, Store):
+        if isinstance(store, Store) or self._declared.get(operation):
             return Basis.DECLARED
         methods = failure.shape.methods
         is_fixed = method_names.is_fixed(store, methods[operation], methods["set"])
@@ -186,6 +188,7 @@ class MethodSamples:
         _forget(self.calls)
         if is_shown:
             return
+        self._durations = []
         self.calls = self.calls.changed(bindings={**shape.bindings, "set": binding.Binding()})
         if Trait.SET_TTL not in shape.code.contract.lacks:
             Question(
@@ -202,7 +205,7 @@ class MethodSamples:
             if name in known.methods.values() and operation not in self._declared:
                 continue
             method = getattr(store, name)
-            shape = _with_method(known, operation, name, method)
+            shape = _with_method(known, operation, name, method, self._durations)
             if operation in ("get_many", "delete_many") and method_names.takes_any_number(method):
                 yield dataclasses.replace(shape, spread=shape.spread | {operation})
             yield shape
@@ -318,11 +321,13 @@ def _counts_keys(calls: Calls) -> bool:
     return calls.shape.methods["length"] == "__len__" or with_key == calls.raw("length") + 1
 
 
-def _with_method(shape: Shape, operation: str, name: str, method: Callable[..., Any]) -> Shape:
+def _with_method(
+    shape: Shape, operation: str, name: str, method: Callable[..., Any], roles: Sequence[Role]
+) -> Shape:
     bindings = dict(shape.bindings)
     units = dict(shape.units)
     count = len(method_names.USUAL[operation].parameters)
-    found = binding.match(method, [TIME_TO_LIVE], leading=count)
+    found = binding.match(method, roles, leading=count)
     durations = found.leading[1:] if operation == "expire" else ()
     if operation in WRITES:
         bindings[operation] = found

@@ -92,6 +92,10 @@ class LockTimeout(Plain):
         self.lock_timeout = timeout
         super().set(key, value)
 
+    def set_many(self, mapping, timeout=None):
+        for key, value in mapping.items():
+            self.set(key, value, timeout)
+
 
 class Entries(Plain):
     def __getitem__(self, key):
@@ -99,7 +103,7 @@ class Entries(Plain):
 
 
 GUESSES = [
-    (Leases, "touch", "methods.expire=touch", "methods.expire="),
+    (Leases, "touch", "methods.touch=touch", "methods.expire="),
     (Counters, "incr", "methods.incr=incr", "methods.incr="),
     (SilentPop, "pop", "methods.pop=pop", "methods.pop="),
     (LazyDeletions, "delete_many", "methods.delete_many=delete_many", "methods.delete_many="),
@@ -168,6 +172,10 @@ def test_a_question_awaits_asynchronous_methods():
 
     assert '>>> await store.touch("sample", 3)' in questions()[0]
     assert ">>> await asyncio.sleep(5)" in questions()[0]
+
+
+def test_a_timeout_that_is_no_time_to_live_in_set_is_none_in_a_batch():
+    assert not machine_of("kv", LockTimeout)[1].timed
 
 
 def test_a_contradicted_guess_is_no_trait():

@@ -81,10 +81,13 @@ def adapt(sampler: Sampler) -> Parts:
     shapes = _schedulers if is_scheduler else _functions
     # Only the first counts, because samples may pass with a form that the hints no longer name.
     parts = sampler.choose(itertools.islice(shapes(sampler, features), 1))
+    shown_operations = set(parts.names)
+    if isinstance(parts, OwnParts) and parts.shape is not None:
+        shown_operations.difference_update(parts.shape.unproven)
     for trait in _METHOD_TRAITS:
         operation = trait.replace("-", "_")
         evidence = f"it has no suitable method {operation}"
-        sampler.require(trait, is_observed=operation in parts.names, evidence=evidence)
+        sampler.require(trait, is_observed=operation in shown_operations, evidence=evidence)
     return dataclasses.replace(parts, rejections=_rejections(sampler, parts))
 
 

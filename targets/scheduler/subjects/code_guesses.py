@@ -123,7 +123,7 @@ class _Guesses:
         is_shared = sum(other.name == method.name for other in shape.methods.values()) > 1
         is_crash = self._is_accident(story) and not is_shared
         if is_crash or self._basis(operation) is Basis.DECLARED:
-            self._shape = candidate  # the check reports the failure
+            self._keep(operation, candidate)
         else:  # the loss of a kind of job that was shown is that of a trait
             self._leave_out(operation, story)
 
@@ -132,9 +132,15 @@ class _Guesses:
             return
         story = self._after(operation)
         if self._is_accident(story):
-            return  # the check reports it
-        if story.delays_s is None or any(story.delays_s) != should_run:
+            self._keep(operation, self._shape)
+        elif story.delays_s is None or any(story.delays_s) != should_run:
             self._leave_out(operation, story)
+
+    def _keep(self, operation: str, shape: Shape) -> None:
+        """Keep an operation whose sample has failed, so that the check reports that."""
+        self._shape = shape
+        if self._basis(operation) is Basis.GUESSED:
+            self._shape = dataclasses.replace(shape, unproven=(*shape.unproven, operation))
 
     def _leave_out(self, operation: str, story: Story) -> None:
         shape = self._shape

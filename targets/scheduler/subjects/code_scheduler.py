@@ -63,6 +63,8 @@ class Shape:
 
     asked: tuple[str, ...] = ()
     """The methods that are left out, and that a question is about."""
+    unproven: tuple[str, ...] = ()
+    """The guessed operations that are kept only for an accident, and so are no traits."""
 
     @property
     def is_program(self) -> bool:

@@ -9,7 +9,7 @@ import pytest
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import findings, machines
 from fuzzfarm.targets.tests.machine_findings import machine_of, searched
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import contracts, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -140,6 +140,7 @@ def test_a_declared_method_that_fails_its_sample_is_a_crash(code, operation, met
 def test_an_accident_in_a_guessed_method_is_a_crash():
     with pytest.raises(AttributeError, match="jobz"):
         search(Misspelled, examples=300)
+    assert "add-once" not in contracts.learned().provides
 
 
 class SkipsOneRun(Intervals):
