@@ -48,6 +48,9 @@ class Expiring(Store):
 """
 LEASING = """
 class Store(dict):
+    def get(self, key):
+        return self[key] if key in self else None
+
     def touch(self, job, timeout):
         self.lease = job, timeout
 """

@@ -119,4 +119,6 @@ def _lines(steps: Iterable[tuple[str, str]]) -> list[str]:
         lines.append(f">>> {statement}")
         if answer:
             lines.append(answer)
+    if lines[-1].startswith(">>> "):  # Python prints nothing for the result that matters most
+        lines[-1] += "  # returns None"
     return lines
