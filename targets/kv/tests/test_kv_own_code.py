@@ -1,6 +1,7 @@
 """`kv@MODULE:NAME` recognizes the usual stores, and demands only what a correct one does."""
 
 import asyncio
+import collections
 import datetime
 import subprocess
 import sys
@@ -124,6 +125,33 @@ class Small(dict):
         super().__setitem__(key, value)
         if len(self) > 4 + ("larger" in BUGS) - ("smaller" in BUGS):
             del self[next(iter(self))]
+
+
+class Ring(dict):
+    """A cache that writes to the next of 50 slots, and evicts the key that had that slot."""
+
+    def __init__(self):
+        self.slots = collections.deque()
+
+    def __setitem__(self, key, value):
+        self.slots.append(key)
+        super().__setitem__(key, value)
+        if len(self.slots) > 50:
+            oldest = self.slots.popleft()
+            if oldest not in self.slots:
+                self.pop(oldest, None)
+
+
+class Miscounting(dict):
+    """A cache of 50 keys that counts each write as one more."""
+
+    size = 0
+
+    def __setitem__(self, key, value):
+        self.size += 1
+        while self.size > 50 and self:
+            del self[next(iter(self))]
+        super().__setitem__(key, value)
 
 
 class Fleeting(Lazy):
@@ -255,6 +283,22 @@ def test_a_bug_is_found(code, declarations, bug, message, monkeypatch):
 def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
     monkeypatch.setitem(globals(), "BUGS", {"late"})
     search(Lazy)
+
+
+def overwrite_next_to_another_key(code):
+    test_case = machine(jobs("kv", code)[1])()
+    try:
+        test_case.steps.set("b", "x", None)
+        test_case.steps.repeat("a", "x", "overwrite", 200)
+        test_case.steps.get("b")
+    finally:
+        test_case.steps.abandon()
+
+
+def test_many_writes_may_evict_another_key_unless_the_room_is_gone_for_good():
+    overwrite_next_to_another_key(Ring)
+    with pytest.raises(Violation, match=LOSES):
+        overwrite_next_to_another_key(Miscounting)
 
 
 def test_a_path_is_recognized_without_an_underscore_in_its_name():

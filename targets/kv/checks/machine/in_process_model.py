@@ -121,9 +121,13 @@ class Model:
             self.held[key] = max(value, self.held.get(key, ""), key=len)
             self._traces.setdefault(key, set()).add(value)
         self._largest_written = max(self._largest_written, size_of(key + value))
-        for evictable in self._evictable():
-            if None not in self._states[evictable]:
-                self._states[evictable].append(None)
+        self.allow_eviction(self._evictable())
+
+    def allow_eviction(self, keys: Iterable[str]) -> None:
+        """Record that these keys may be gone."""
+        for key in keys:
+            if None not in self._states[key]:
+                self._states[key].append(None)
 
     def _evictable(self) -> Iterable[str]:
         capacity = self._features.capacity

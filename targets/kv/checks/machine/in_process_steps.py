@@ -364,14 +364,28 @@ class StoreSteps(JudgedStore):
         elif ttl:
             words += ", and let it expire"
         self._record(words)
+
+        def write_once() -> None:
+            self.set(key, value, ttl)
+            if then == "delete":
+                self.delete(key)
+            elif ttl:
+                self.wait(ttl + self._step_s)
+                self.get(key)
+
         with self._quietly():
             for _ in range(rounds):
-                self.set(key, value, ttl)
-                if then == "delete":
-                    self.delete(key)
-                elif ttl:
-                    self.wait(ttl + self._step_s)
-                    self.get(key)
+                write_once()
+        others = {other: text for other, text in self.model.held.items() if other != key}
+        as_many = tuple((f"other{number}", value) for number in range(rounds))
+        if others and not self._fits_new_store(as_many):
+            # A ring buffer or a CLOCK policy evicts old keys as it comes round, even if it has
+            # room. Unlike a store with a leak, it then holds them again.
+            self.model.allow_eviction(others)
+            other, text = next(iter(others.items()))
+            self.set(other, text, None)
+            write_once()
+            self.get(other)
         # Each round may have added a deadline, and `reach_deadline` looks through all of them.
         now_s = self.timeline.elapsed_s
         self.model.deadlines = {time_s for time_s in self.model.deadlines if time_s >= now_s}
