@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
 LIMIT: Final = 8
+_ISOLATED: Final = "--isolated"
 BRIEF_LIMIT: Final = 15
 PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hypothesis tests)."
 
@@ -61,7 +63,8 @@ def command(
     project. Their source code is read, but never imported or called.
 
     Functions that use the network, prompt the user, start processes or change files are listed
-    separately, without a command.
+    separately, without a command. The suggested commands and entries are isolated, so that they
+    cannot reach a server that you have running.
 
     With --properties, PACKAGE may be one module, and code does run: its ordinary tests and examples
     in isolation, and its Hypothesis tests as for `fuzz coverage`.
@@ -124,11 +127,12 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
             "name a package, as in `fuzz suggest mylib`"
         )
     safe, unsafe = ranking.best(ranking.rank(sources), limit)
+    safe = [_isolated(suggestion) for suggestion in safe]
     subjects = _subjects(sources)
     written, saved = _write(safe, subjects) if write else ([], [])
     record = {
         "packages": [source.module for source in sources],
-        "whole": [_command([packages.name_for_run(it.module, it.top)]) for it in sources],
+        "whole": [_package_command(source) for source in sources],
         "suggestions": [_suggestion(it) for it in safe],
         "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
         "harnesses": harnesses,
@@ -137,6 +141,21 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
         "written_subjects": saved,
     }
     click.echo(json.dumps(record, indent=2) if as_json else _text(record, hint=not write))
+    if subjects and (warning := permissions.lifted_isolation()):
+        click.echo(warning, err=True)
+
+
+def _isolated(suggestion: Suggestion) -> Suggestion:
+    """Return a suggestion that cannot reach the user's servers, since the user did not name it."""
+    entry = dataclasses.replace(suggestion.entry, isolated=True)
+    return dataclasses.replace(suggestion, entry=entry)
+
+
+def _package_command(source: Source) -> str:
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
+
+    name = packages.name_for_run(source.module, source.top)
+    return _command([name, _ISOLATED] if permissions.lifted_isolation() else [name])
 
 
 def _subjects(sources: Sequence[Source]) -> list[dict[str, str]]:
@@ -166,7 +185,7 @@ def _harnesses(package: str | None) -> list[dict[str, str]]:
     else:
         paths = []
     paths += (it.name for it in project_code.own_harnesses(lambda it: click.echo(it, err=True)))
-    return [{"path": it, "command": _command([it])} for it in dict.fromkeys(paths)]
+    return [{"path": it, "command": _command([it, _ISOLATED])} for it in dict.fromkeys(paths)]
 
 
 def _command(arguments: Sequence[str]) -> str:

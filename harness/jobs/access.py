@@ -11,8 +11,10 @@ from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.own_code import has_isolation
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.discovery.server_subjects import ADDRESS, entry_of
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.permissions import Exemption, Permissions
 
 ISOLATED: Final = Permissions(is_isolated=True)
@@ -62,6 +64,8 @@ class SandboxSettings:
 def access_of(selected: Selected, settings: SandboxSettings, *, has_consent: bool) -> Permissions:
     """Return what a job may reach, apart from the paths in the setting `write`."""
     access = _declared(selected, settings, has_consent=has_consent)
+    if has_isolation(selected.name):
+        return dataclasses.replace(access, network=False, is_isolated=True)
     if settings.network or (settings.network is False and access is UNDECLARED_TARGET):
         access = dataclasses.replace(access, network=settings.network)
     if _is_at_address(selected):
@@ -72,6 +76,11 @@ def access_of(selected: Selected, settings: SandboxSettings, *, has_consent: boo
     if settings.isolated and is_code and not access.network:
         return dataclasses.replace(access, is_isolated=True)
     return access
+
+
+def is_named_code(selected: Selected) -> bool:
+    """Return whether a job calls code that was not written for fuzzing, such as a function."""
+    return bool(selected.subject.of_target) or front_ends.of(selected.name).generates_calls
 
 
 def _declared(selected: Selected, settings: SandboxSettings, *, has_consent: bool) -> Permissions:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import advice, attempts, denials, folders, policy
-from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, Attempt
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, REACHED, Attempt
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
 from fuzzfarm.harness.workers.protocol import last_input
@@ -44,6 +44,7 @@ class _Command:
             (self.root / name).mkdir()
         self.unread = attempts.Unread(str(self.root))
         self.views: dict[str, PrivateView] = {}
+        self.reported_servers: set[str] = set()
         self._monitors = False
         self._denied_groups: set[int] = set()
 
@@ -55,7 +56,20 @@ class _Command:
             self._monitors = True
             with contextlib.suppress(OSError):  # children then rely on their Python-level guard
                 closed = permissions.closed_addresses()
-                Monitor(str(self.root), self._record_connection, closed).views = self.views
+                monitor = Monitor(
+                    str(self.root), self._record_connection, closed, self._record_server
+                )
+                monitor.views = self.views
+
+    def _record_server(self, pid: int, resource: str) -> None:
+        job, _ = self._worker_of(pid)
+        attempts.record(str(self.root), Attempt(job, REACHED, resource, ""))
+
+    def _worker_of(self, pid: int) -> tuple[str, str]:
+        """Return the job and the folder of the worker that a process belongs to, if any."""
+        # A server has a process group of its own, so its worker is among its ancestors.
+        workers = (attempts.worker_of(str(self.root), above) for above in _groups_above(pid))
+        return next((worker for worker in workers if worker[0]), ("", ""))
 
     def _record_connection(
         self, client: Client, pid: int, denial: Denial, expects_reply: bool
@@ -67,9 +81,7 @@ class _Command:
             return
         self._denied_groups.add(group)
         root = str(self.root)
-        # A server has a process group of its own, so its worker is among its ancestors.
-        workers = (attempts.worker_of(root, above) for above in _groups_above(pid))
-        job, folder = next((worker for worker in workers if worker[0]), ("", ""))
+        job, folder = self._worker_of(pid)
         data = last_input.read(pathlib.Path(folder)) if folder else None
         if is_judged and expects_reply:
             denials.add(pathlib.Path(folder or folders.of_process(root, client.pid)), data, denial)
@@ -188,10 +200,26 @@ def remove_folders(pid: int) -> None:
 
 
 def new_attempts() -> list[Attempt]:
-    """Return the blocked attempts that no earlier call has returned."""
+    """Return the attempts that no earlier call has returned, with each reached server once."""
     if not _command.cache_info().currsize:
         return []
-    return [attempt for attempt in _command().unread.take() if attempt.job != RECORDER]
+    found = []
+    reported = _command().reported_servers
+    for attempt in _command().unread.take():
+        if attempt.action == REACHED:
+            server = attempt.resource.rpartition(":")[2]  # localhost has several spellings
+            if server in reported:
+                continue
+            reported.add(server)
+        if attempt.job != RECORDER:
+            found.append(attempt)
+    return found
+
+
+def discard_attempts() -> None:
+    """Drop the attempts so far, because jobs are going to repeat and report them."""
+    if _command.cache_info().currsize:
+        list(_command().unread.take())
 
 
 def copied_files() -> list[str]:

@@ -13,10 +13,11 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.jobs.access import SandboxSettings, access_of
+from fuzzfarm.harness.jobs.access import SandboxSettings, access_of, is_named_code
 from fuzzfarm.harness.sandbox import advice, landlock
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
+from fuzzfarm.targets.discovery.own_code import has_isolation
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.discovery.server_subjects import entry_of
 from fuzzfarm.targets.support.errors import FarmError
@@ -99,6 +100,16 @@ def project() -> ProjectPermissions:
     return ProjectPermissions(file.parent, settings)
 
 
+def lifted_isolation() -> str:
+    """Return a warning if the project's settings let its subjects reach any server, or else ""."""
+    if not project().settings.lifts_isolation:
+        return ""
+    return (
+        f"warning: [{TABLE}] lets these subjects reach the servers that you have running: to "
+        "prevent that, remove `isolated = false` and `network = true`"
+    )
+
+
 def _builds(server: ServerSettings | None, project: ProjectPermissions) -> list[str]:
     """Return the build folder of a server's command such as `cargo run`, and create it."""
     tool = pathlib.PurePath(server.command[0]).name if server and server.command else ""
@@ -144,6 +155,8 @@ def policy_of(
         network=permissions.network,
         kernel=mode() == ON and IS_LINUX,
         is_isolated=permissions.is_isolated,
+        has_isolating_option=has_isolation(selected.name),
+        reports_servers=is_named_code(selected) and not permissions.is_isolated,
         is_application=selected.subject.is_application,
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there

@@ -167,7 +167,7 @@ def _collect(start: pathlib.Path, irrelevant: tuple[str, ...]) -> Listing:
         except RuntimeError:  # the project's code can end its process as a bug of ours would
             answer = None
         finally:
-            confinement.new_attempts()  # the jobs report what their own imports attempt
+            confinement.discard_attempts()  # the jobs report what their own imports attempt
     if answer is None:
         raise FarmError(
             f"the collection crashes, or takes more than {LIMIT_S:.0f} s; "

@@ -13,8 +13,10 @@ from fuzzfarm.harness.jobs import confinement, input_files, permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.sandbox import advice, drivers
-from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, REACHED, TABLE, Attempt, remedy
 from fuzzfarm.targets.discovery.own_code import (
+    has_isolation,
+    named_in,
     replay_form,
     short_form,
 )
@@ -26,11 +28,13 @@ _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]
 
 def event_of(
     attempt: Attempt, folder: pathlib.Path | None = None, options: str = ""
-) -> AttemptBlocked:
-    """Return the event for a blocked attempt, and store its input in `folder` for replay.
+) -> AttemptBlocked | Noticed:
+    """Return the event for an attempt, and store its input in `folder` for replay.
 
     `options` is appended to the replay command.
     """
+    if attempt.action == REACHED:
+        return _reached_server(attempt)
     data, replay = attempt.data, ""
     if data is not None and folder is not None:
         path = folder / hashlib.sha256(data).hexdigest()[:12]
@@ -46,6 +50,20 @@ def event_of(
         replay=replay,
         is_application=attempt.is_application,
     )
+
+
+def _reached_server(attempt: Attempt) -> Noticed:
+    fix = "add --isolated, or `isolated = true` to its entry"
+    if attempt.job and not named_in(attempt.job)[0]:  # only the settings let a subject do this
+        fix = f"remove `isolated = false` and `network = true` from [{TABLE}]"
+    return Noticed(
+        f"warning: the code has connected to {_printable(attempt.resource)}, a server that "
+        f"fuzzfarm did not start, and may change its data; to forbid that, {fix}"
+    )
+
+
+def _printable(resource: str) -> str:
+    return resource if resource.isprintable() else ascii(resource)
 
 
 def replay_command(path: pathlib.Path, job: str) -> str:
@@ -100,8 +118,7 @@ def lines(
 ) -> Iterator[str]:
     """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
     prefix = f"{short_form(job)}: " if job else ""
-    resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
-    yield f"{prefix}{BLOCKED} {blocked.action} {resource}"
+    yield f"{prefix}{BLOCKED} {blocked.action} {_printable(blocked.resource)}"
     if blocked.input is None:
         yield "  no input was running"
     else:
@@ -109,7 +126,18 @@ def lines(
         yield f"  input of {blocked.size_bytes:,} {unit}: {blocked.input}"
     if blocked.replay:
         yield f"  {blocked.replay}"
-    yield f"  {remedy(_whole_setting(blocked, others), is_application=blocked.is_application)}"
+    setting = _whole_setting(blocked, others)
+    fix = remedy(setting, is_application=blocked.is_application, has_option=has_isolation(job))
+    yield f"  {fix}"
+
+
+def lines_of(attempt: Attempt) -> Iterator[str]:
+    """Yield the lines for an attempt of a command that has no events."""
+    event = event_of(attempt)
+    if isinstance(event, Noticed):
+        yield event.message
+    else:
+        yield from lines(attempt.job, event)
 
 
 def _whole_setting(blocked: AttemptBlocked, others: Sequence[AttemptBlocked]) -> str:

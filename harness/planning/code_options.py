@@ -5,6 +5,7 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Callable, Sequence
 
+from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.discovery import (
     default_subjects,
@@ -12,10 +13,11 @@ from fuzzfarm.targets.discovery import (
     harness_formats,
     patterns,
 )
-from fuzzfarm.targets.discovery.own_code import named_in, short_form
+from fuzzfarm.targets.discovery.own_code import has_isolation, named_in, short_form
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
 
 def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
@@ -30,6 +32,7 @@ def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
         "only-allow": request.only_allow,
         "root": [user_code.portable(pathlib.Path(root)) for root in request.roots],
         "no-detect": request.no_detect,
+        ISOLATE: ["yes"] if request.isolated else [],
         harness_arguments.OPTION: request.arguments,
     }
     return {name: values for name, values in options.items() if values}
@@ -52,8 +55,10 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
     """
     chosen = [front_ends.of(text) for text in selections if text not in request.selections]
     harness_arguments.require_use(request.arguments, selections)
+    if request.isolated:
+        _require_isolation(selections)
     for name in options_of(request):
-        if name == harness_arguments.OPTION or any(name in it.options for it in chosen):
+        if name in (harness_arguments.OPTION, ISOLATE) or any(name in it.options for it in chosen):
             continue
         if name in ("allow", "only-allow") and (code := _code_subject(selections)):
             raise FarmError(
@@ -66,6 +71,17 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
             f"--{name} applies only to {' or '.join(kinds)}, and none is selected: name one, as in "
             f"fuzz run mylib:parse --{name} ..."
         )
+
+
+def _require_isolation(selections: Sequence[str]) -> None:
+    """Raise FarmError for a selection that `--isolated` would leave with its usual access."""
+    for text in selections:
+        is_isolated_anyway = patterns.is_code(text) and not permissions.lifted_isolation()
+        if not (has_isolation(text) or is_isolated_anyway):
+            raise FarmError(
+                "--isolated applies only to functions, packages and harnesses, and not to "
+                f"{short_form(text)}: leave it out, or run that separately"
+            )
 
 
 def _code_subject(selections: Sequence[str]) -> str:

@@ -73,6 +73,8 @@ class RunRequest:
     """Folders that the paths which a function or harness opens must stay in."""
     no_detect: Sequence[str] = ()
     """Injection detectors to turn off for functions and harnesses."""
+    isolated: bool = False
+    """Whether functions, packages and harnesses may reach only the servers that they start."""
     home: str | os.PathLike[str] | None = None
     """The state directory. The default is `$FUZZ_HOME`, or else `.fuzz`."""
     consent: bool = False
@@ -229,6 +231,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "format": ("--format", (str,), "a string"),
     "roots": ("--root", _PATH, "a list of paths"),
     "no_detect": ("--no-detect", (str,), "a list of strings"),
+    "isolated": ("--isolated", (bool,), "true or false"),
     "home": ("--home", _PATH, "a path"),
     "save": ("--save", (bool,), "true or false"),
     "consent": ("--yes", (bool,), "true or false"),

@@ -152,4 +152,4 @@ def _inspecting(side: Side, scratch: pathlib.Path) -> Iterator[Ask]:
 
         version.answer()
         yield ask
-    confinement.new_attempts()  # the jobs report what their own imports attempt
+    confinement.discard_attempts()  # the jobs report what their own imports attempt

@@ -22,6 +22,8 @@ UNFINISHED: Final = "the input did not run to completion"
 ALLOW_NETWORK: Final = "network = true"
 ALLOW_LOOPBACK: Final = "isolated = false"
 CONNECT: Final = "connect to"
+REACHED: Final = "reached"
+"""The action of a connection that was not blocked, but that the user has to know about."""
 MAX_PER_JOB: Final = 10
 """The maximum number of attempts recorded per job, because inputs can name any number of
 folders."""
@@ -41,8 +43,15 @@ class Attempt(NamedTuple):
     is_application: bool = False
 
 
-def remedy(setting: str, *, is_application: bool = False) -> str:
-    """Return the advice for a blocked attempt that this setting would allow."""
+def remedy(setting: str, *, is_application: bool = False, has_option: bool = False) -> str:
+    """Return the advice for a blocked attempt that this setting would allow.
+
+    `has_option` is whether the job has the option `--isolated`.
+    """
+    if has_option and setting in (ALLOW_LOOPBACK, ALLOW_NETWORK):
+        return (
+            "to risk that server's data, leave out --isolated, or the key `isolated` of the entry"
+        )
     if not setting:
         return "no setting allows only that; let the code work in a temporary folder"
     if is_application and setting == ALLOW_LOOPBACK:

@@ -29,6 +29,8 @@ class Connections:
         self._network = private_networks.identity()
         self._root = os.getpid()
         self.on_denial: Callable[[Denial], None] = lambda _: None
+        self.on_foreign_server: Callable[[str], None] = lambda _: None
+        self._reports_servers = policy.reports_servers
 
     def check_socket(self, sender: socket.socket, address: Any) -> None:
         """Check the address that a socket connects or sends to."""
@@ -59,13 +61,22 @@ class Connections:
 
     def _check_host(self, host: str, port: int, *, is_stream: bool) -> None:
         resource = addresses.shown(host, port)
-        if not addresses.leads_to_loopback(host):
+        if addresses.leads_to_loopback(host):
+            self._check_local(port, resource, is_stream=is_stream)
+        elif not self._policy.network:
             message = self._deny(resource, Peer.REMOTE, is_stream=is_stream)
             raise PermissionError(errno.EACCES, message)
-        self._check_local(port, resource, is_stream=is_stream)
+        elif self._reports_servers:
+            self._report_server(resource)
+
+    def _report_server(self, resource: str) -> None:
+        self._reports_servers = False  # looking for a server's process takes milliseconds
+        self.on_foreign_server(resource)
 
     def _check_local(self, address: int | str, resource: str, *, is_stream: bool) -> None:
         if not self._policy.is_isolated:
+            if self._reports_servers and isolation.is_foreign_server(self._root, address):
+                self._report_server(resource)
             return
         if self._policy.is_application and is_stream:
             peer = isolation.foreign_peer(self._root, address)

@@ -36,6 +36,7 @@ _REHEARSED: Final = (
     "shutil.rmtree",
     "sqlite3.connect",
 )
+_SENDING: Final = ("socket.connect", "socket.sendto", "socket.sendmsg")
 _UNNAMED: Final = platform.host.UNNAMED_FILE
 _FILE, _FOLDER, _OTHER = range(3)
 """The scope of the setting that would allow an attempt: a file, a new folder, or a wider one."""
@@ -83,13 +84,12 @@ class Guard:
         for event in _REHEARSED if has_view else ():
             del checks[event]
         if not self._policy.network:
-            checks |= dict.fromkeys(
-                ("socket.connect", "socket.sendto", "socket.sendmsg"), self.connections.check_socket
-            )
+            checks |= dict.fromkeys(_SENDING, self.connections.check_socket)
             checks |= dict.fromkeys(
                 ("socket.getaddrinfo", "socket.gethostbyname"), self.connections.check_look_up
             )
-
+        elif self._policy.reports_servers:
+            checks |= dict.fromkeys(_SENDING, self.connections.check_socket)
         if self._policy.is_isolated:
             checks |= dict.fromkeys(("os.kill", "os.killpg"), self._signal)
 
@@ -243,7 +243,10 @@ class Guard:
     def _reported(self, action: str, resource: str, setting: str, scope: str = "") -> str:
         self._has_blocked = True
         self._report(action, resource, setting, scope)
-        fix = remedy(setting, is_application=self._policy.is_application)
+        policy = self._policy
+        fix = remedy(
+            setting, is_application=policy.is_application, has_option=policy.has_isolating_option
+        )
         return f"{BLOCKED} {action} {resource}; {fix}"
 
 

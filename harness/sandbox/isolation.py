@@ -56,6 +56,12 @@ def may_reach(root: int, address: int | str) -> bool:
     return True
 
 
+def is_foreign_server(root: int, address: int | str) -> bool:
+    """Return whether a process outside the family of `root` listens at an address."""
+    # A server of the family that ends in between would otherwise seem to be another's.
+    return host.is_served(address) and not may_reach(root, address) and host.is_served(address)
+
+
 def foreign_peer(root: int, address: int | str) -> Peer | None:
     """Return what is at an address on this machine, or None if `may_reach` allows it."""
     if may_reach(root, address):

@@ -40,6 +40,10 @@ class Policy:
     """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
     is_isolated: bool = False
     """Whether only the servers and processes that the job has started may be reached."""
+    has_isolating_option: bool = False
+    """Whether that comes from `--isolated`, which no setting of the sandbox overrides."""
+    reports_servers: bool = False
+    """Whether to report the first connection to a server that the job has not started."""
     is_application: bool = False
     """Whether the code is a web application, which may turn a blocked call into any failure."""
     has_closed_addresses: bool = False

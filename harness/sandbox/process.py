@@ -74,6 +74,7 @@ class Sandbox(Observer):
             self._guard.is_private = lambda path: bool(unredirected(self.copies.for_reading, path))
             self._guard.install(has_view=has_view)
             self._guard.connections.on_denial = self._add_denial
+            self._guard.connections.on_foreign_server = self._record_server
             if not is_monitored and not policy.network:
                 drivers.install(self._guard.connections.check_driver)
 
@@ -142,6 +143,10 @@ class Sandbox(Observer):
     def _add_denial(self, denial: Denial) -> None:
         denials.add(self.folder or self.base, self.current_input(), denial)
 
+    def _record_server(self, resource: str) -> None:
+        attempt = attempts.Attempt(self.job, attempts.REACHED, resource, "")
+        attempts.record(self.policy.root, attempt)
+
     def _denials(self) -> list[Denial]:
         folder = self.folder or self.base
         # Some searches fail in most executions, and reading the input would slow them down.
@@ -156,7 +161,10 @@ class Sandbox(Observer):
         if denial.peer is Peer.ABSENT:
             resource += " (where no server seems to run)"
         self._record(attempts.CONNECT, resource, setting, "")
-        fix = attempts.remedy(setting, is_application=self.policy.is_application)
+        policy = self.policy
+        fix = attempts.remedy(
+            setting, is_application=policy.is_application, has_option=policy.has_isolating_option
+        )
         return f"{attempts.BLOCKED} {attempts.CONNECT} {resource}; {fix}"
 
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:

@@ -76,10 +76,13 @@ class Client(NamedTuple):
     has_network: bool
     is_isolated: bool
     is_application: bool
+    reports_servers: bool = False
 
 
 Blocked = Callable[[Client, int, Denial, bool], None]
 """A function of a client, its suspended process, the denial, and whether a reply was expected."""
+Reached = Callable[[int, str], None]
+"""A function of a suspended process, and the address of another's server that it may connect to."""
 
 
 def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
@@ -95,7 +98,13 @@ def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
         details = [view[0], view[1].writable(), view[1].protected()] if view else []
-        client = Client(os.getpid(), policy.network, policy.is_isolated, policy.is_application)
+        client = Client(
+            os.getpid(),
+            policy.network,
+            policy.is_isolated,
+            policy.is_application,
+            policy.reports_servers,
+        )
         socket.send_fds(monitor, [json.dumps([client, *details]).encode()], [listener])
         os.close(listener)
     return True
@@ -144,7 +153,11 @@ class Monitor:
     """The supervisor's side: a thread that answers all filters for as long as the command runs."""
 
     def __init__(
-        self, root: str, blocked: Blocked, closed: Collection[tuple[str, int]] = ()
+        self,
+        root: str,
+        blocked: Blocked,
+        closed: Collection[tuple[str, int]] = (),
+        reached: Reached = lambda _pid, _resource: None,
     ) -> None:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
@@ -153,6 +166,7 @@ class Monitor:
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.PrivateView | None] = {}
         self._blocked = blocked
+        self._reached = reached
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
             with _socket_path(root) as path:
@@ -206,6 +220,13 @@ class Monitor:
         error = errno.EACCES
         try:
             error = self._judge(listener, pid, arguments[0], raw)
+            # `getaddrinfo` connects UDP sockets only to sort its results.
+            if (
+                not error
+                and self._client_of[listener].reports_servers
+                and (not is_connect or _is_stream(pid, arguments[0]))
+            ):
+                self._report_server(listener, pid, raw)
         finally:
             _respond(listener, number, -error if error else None)
 
@@ -230,11 +251,21 @@ class Monitor:
             self._blocked(client, pid, denial, is_look_up or _is_stream(pid, descriptor))
         return errno.EACCES
 
+    def _report_server(self, listener: int, pid: int, raw: bytes) -> None:
+        """Report a client's first call to a server on this machine that it has not started."""
+        client = self._client_of[listener]
+        host, local = _address(raw) or (LOOPBACK, _unix_path(raw))
+        if host != LOOPBACK or local is None or local == DNS_PORT:
+            return
+        if isolation.is_foreign_server(client.pid, local):
+            self._client_of[listener] = client._replace(reports_servers=False)
+            self._reached(pid, _resource(local))
+
     def _judge_local(self, client: Client, pid: int, descriptor: int, local: int | str) -> int:
         peer = isolation.foreign_peer(client.pid, local)
         if peer is None:
             return 0
-        resource = local if isinstance(local, str) else addresses.shown("localhost", local)
+        resource = _resource(local)
         if local == DNS_PORT:
             self._blocked(client, pid, Denial(resource, Peer.NAME_SERVER), True)
         elif _is_stream(pid, descriptor):  # `getaddrinfo` connects UDP sockets to sort its results
@@ -256,6 +287,10 @@ class Monitor:
             return addresses.is_private_peer(host, copy, self._network)
         finally:
             os.close(copy)
+
+
+def _resource(local: int | str) -> str:
+    return local if isinstance(local, str) else addresses.shown("localhost", local)
 
 
 def _copy_of(thread: int, descriptor: int) -> int:

@@ -18,7 +18,7 @@ OPTION_GROUPS: Final = {
     "Output": "verbose all save json junit metrics-port fail-on fail-on-old fail-on-known summary",
     "Environment": "python with home",
     "Distribution": "distribute tls-ca-file tls-cert tls-key insecure-cluster",
-    "Safety": "no-sandbox yes root no-detect",
+    "Safety": "isolated no-sandbox yes root no-detect",
 }
 """The usual groups. Options that are in none of them come first."""
 

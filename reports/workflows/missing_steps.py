@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Iterator
 
 from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.support.home import Home, default_root
 from fuzzfarm.targets.discovery import default_subjects, patterns, saved_subjects
 from fuzzfarm.targets.discovery.registry import discover
@@ -25,6 +26,7 @@ def lines() -> Iterator[str]:
     if unsaved:
         yield "these subjects are not in pyproject.toml yet; to test them in CI, run:"
         yield from (f"  {default_subjects.save_command(text)}" for text in dict.fromkeys(unsaved))
+        yield from filter(None, [permissions.lifted_isolation()])
     incomplete = [
         target
         for target, entries in default_subjects.entries().items()

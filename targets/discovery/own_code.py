@@ -18,8 +18,9 @@ from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.patterns import is_path
 from fuzzfarm.targets.discovery.registry import FRONTENDS, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.user_code import located, split_options
+from fuzzfarm.targets.support.user_code import located, split_options, with_options
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.permissions import ISOLATE
 from fuzzfarm.targets.toolkit.references import load
 
 Options = Mapping[str, Sequence[str]]
@@ -69,7 +70,7 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     if "://" in text or names_target(text):
         return (text,)
     found = recognized(text, options)
-    found = found or tuple(load(_PACKAGES)(text, options or {}))
+    found = found or with_isolation(load(_PACKAGES)(text, options or {}), options)
     if not found and (is_path(text) or pathlib.Path(text).is_dir()):
         return (suite_of(text),)
     if not found and "/" in text and not any(sign in text for sign in ":@"):
@@ -87,7 +88,39 @@ def recognized(text: str, options: Options | None = None) -> tuple[str, ...]:
         found += recognize(text, options or {})
         if found and ":" in text and not os.path.lexists(text):
             break  # the folder in `parser:FuzzParse` could also be read as a Python package
-    return tuple(found)
+    return with_isolation(found, options)
+
+
+def with_isolation(selections: Sequence[str], options: Options | None) -> tuple[str, ...]:
+    """Return the selections with the option `isolated` if it is given, and if they take it.
+
+    >>> with_isolation(["pyfunction:call@name://lib:f?format=sql", "resp"], {"isolated": ["yes"]})
+    ('pyfunction:call@name://lib:f?format=sql&isolated=yes', 'resp')
+    """
+
+    def isolated(selection: str) -> str:
+        found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
+        if found is None or not (options and options.get(ISOLATE)):
+            return selection
+        name, own = split_options(found[1])
+        argument = with_options(name, own | {ISOLATE: ["yes"]})
+        return selection[: found.start(1)] + argument + selection[found.end(1) :]
+
+    return tuple(map(isolated, selections))
+
+
+def has_isolation(selection: str) -> bool:
+    """Return whether a selection or a job's name has the option `isolated`."""
+    return ISOLATE in named_in(selection)[1]
+
+
+def option_arguments(options: Options) -> list[str]:
+    """Return the arguments of `fuzz run` for the options of a function."""
+    words = []
+    for key, values in options.items():
+        for value in values:
+            words += [f"--{key}"] if key == ISOLATE else [f"--{key}", value]
+    return words
 
 
 def suite_of(text: str) -> str:
@@ -272,6 +305,8 @@ def _option_words(options: Options, *, is_last: bool = True) -> list[str]:
         for value in map(shlex.quote, values):
             if key == harness_arguments.OPTION and is_last:
                 arguments.append(value)
+            elif key == ISOLATE:
+                words.append(f"--{key}")
             else:
                 words.append(f"-{key}={value}" if key in FLAGS else f"--{key} {value}")
     return [*words, "--", *arguments] if arguments else words

@@ -13,6 +13,7 @@ from typing import Any, Final
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import (
     Options,
+    option_arguments,
     recognized,
     selections_of,
     short_form,
@@ -107,8 +108,7 @@ def own_functions(
             selections = _function(name, kept, given) if given else selections
         except FarmError as error:  # the settings alone are valid, so an option is the cause
             raise type(error)(as_settings(str(error), kept, " in the settings")) from None
-        words = (word for key, values in own.items() for it in values for word in (f"--{key}", it))
-        found.append(Part(name, PartKind.FUNCTION, selections, (name, *words)))
+        found.append(Part(name, PartKind.FUNCTION, selections, (name, *option_arguments(own))))
     return found
 
 

@@ -8,8 +8,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.discovery.own_code import option_arguments
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
 TABLE: Final = "tool.fuzzfarm.functions"
 _REFERENCES: Final = ("name", "inverse", "same-as")
@@ -27,16 +29,19 @@ class Entry:
     only_allow: tuple[str, ...] = ()
     root: tuple[str, ...] = ()
     no_detect: tuple[str, ...] = ()
+    isolated: bool = False
 
     def table(self) -> dict[str, list[str]]:
         """Return the values that are set, by their keys in the settings."""
         values = {key.replace("_", "-"): it for key, it in dataclasses.asdict(self).items() if it}
+        if self.isolated:
+            values[ISOLATE] = "yes"
         return {key: [it] if isinstance(it, str) else list(it) for key, it in values.items()}
 
     def arguments(self) -> list[str]:
         """Return the equivalent arguments of `fuzz run`."""
-        options = [(key, it) for key, values in self.table().items() for it in values]
-        return [self.name, *(word for key, it in options[1:] for word in (f"--{key}", it))]
+        options = self.table()
+        return [*options.pop("name"), *option_arguments(options)]
 
     def located(self, folder: pathlib.Path) -> tuple[str, dict[str, list[str]]]:
         """Return the name and the options, with the paths in them taken relative to `folder`."""

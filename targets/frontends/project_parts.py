@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.discovery import project_code, server_subjects
-from fuzzfarm.targets.discovery.own_code import Options, suite_of
+from fuzzfarm.targets.discovery.own_code import Options, suite_of, with_isolation
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, Warn
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests, targets_of_own_code
 from fuzzfarm.targets.discovery.registry import Registry, discover
@@ -123,7 +123,10 @@ class Parts:
             found = own_packages(self.options)
             for name in [*filter(applications.is_only_an_application, found)]:
                 del found[name]
-        return [Part(name, kind, (text,), (name,)) for name, text in found.items()]
+        return [
+            Part(name, kind, with_isolation([text], self.options), (name,))
+            for name, text in found.items()
+        ]
 
 
 def _is_example(part: Part) -> bool:

@@ -13,8 +13,9 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
+from fuzzfarm.targets.support.user_code import split_options, with_options
 from fuzzfarm.targets.toolkit.injection import unknown_kind
-from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.permissions import ISOLATE, Permissions
 from fuzzfarm.targets.toolkit.references import load
 
 BOOFUZZ: Final = "boofuzz>=0.4.2,<0.5"
@@ -690,7 +691,11 @@ class Target:
         if found.describe is not None and made.argument:
             # All targets share these functions, which therefore need to know the subject.
             context = (found,) if found.describe in (DESCRIBE_SERVER, DESCRIBE_CODE) else ()
-            described: Subject = load(found.describe)(*context, made.argument)
+            argument = made.argument
+            name, options = split_options(argument)
+            if not context and options.pop(ISOLATE, None):  # only the sandbox reads this option
+                argument = with_options(name, options)
+            described: Subject = load(found.describe)(*context, argument)
             return described
         if found.argument != OBJECT or not made.argument or found.instrument:
             return found

@@ -5,6 +5,12 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
+ISOLATE: Final = "isolated"
+"""The option of a selection that isolates its code, whatever the settings allow.
+
+As a part of the job's name, it is stored with each crash, and so holds in every replay.
+"""
+
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Permissions:

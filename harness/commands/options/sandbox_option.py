@@ -29,7 +29,7 @@ def _report_attempts() -> None:
     for attempt in confinement.new_attempts():
         from fuzzfarm.harness.output import blocked  # it is slow to import
 
-        for line in blocked.lines(attempt.job, blocked.event_of(attempt)):
+        for line in blocked.lines_of(attempt):
             click.echo(line, err=True)
 
 

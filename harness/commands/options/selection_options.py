@@ -32,6 +32,7 @@ SAME_AS = (
 FORMAT = "Generate the input of a function or harness with a built-in grammar, such as sql."
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
 NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
+ISOLATED = "Let a function, package or harness reach only the servers that it starts itself."
 _FIELDS: Final = (
     "libfuzzer",
     "arguments",
@@ -42,6 +43,7 @@ _FIELDS: Final = (
     "format",
     "roots",
     "no_detect",
+    "isolated",
 )
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -58,6 +60,7 @@ def declared(command: Function) -> Function:
         click.option("--format", metavar="NAME", help=FORMAT),
         click.option("--root", "roots", multiple=True, type=pathlib.Path, metavar="DIR", help=ROOT),
         click.option("--no-detect", multiple=True, metavar="KIND", help=NO_DETECT),
+        click.option("--isolated", is_flag=True, help=ISOLATED),
     )
     for option in reversed(options):
         command = option(command)

@@ -48,8 +48,8 @@ def _append(draft: files.Draft, file: pathlib.Path, entries: Sequence[Entry]) ->
 
 
 def _pairs(entry: Entry) -> list[str]:
-    values = entry.table().items()
-    return [f"{key} = {json.dumps(it[0], ensure_ascii=False)}" for key, it in values]
+    values = {key: getattr(entry, key.replace("-", "_")) for key in entry.table()}
+    return [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
 
 
 def _relative(entry: Entry, folder: pathlib.Path) -> Entry:
