@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import os
@@ -45,7 +46,7 @@ BASE = (
 OLD = "Exit with code 1 even for a crash that the base has too, unless it is known."
 KNOWN = "Exit with code 1 for every crash that is not accepted, even if it is old or known."
 VERBOSE = "Also print whole values, and a line for each job."
-LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
+LIMIT = "Give up and exit with code 3 after this many minutes, including builds (default: 60)."
 HOME = (
     "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
     "else .fuzz)."
@@ -75,7 +76,7 @@ class _Arguments:
 
 
 def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]]:
-    return sinks(as_json, junit, _console)
+    return sinks(as_json, junit, _console, is_gate=True)
 
 
 @click.command("gate", cls=libfuzzer_flags.WithoutFlags)
@@ -118,41 +119,51 @@ def command(**given: Any) -> int:
     """
     arguments = _Arguments(**given)
     limit_s = _limit_s(arguments)
-    change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
+    began_s = time.monotonic()
+    deadline_s = began_s + limit_s
     # These imports would delay the help, and the message about a wrong option.
-    from fuzzfarm.harness.revisions.gate import base_contracts, old_crashes, old_gaps
+    from fuzzfarm.harness.revisions.gate import base_contracts, old_crashes, old_gaps, time_limit
     from fuzzfarm.harness.revisions.gate.planning import Gate
 
     warn = functools.partial(click.echo, err=True)
-    gate = Gate(change, arguments.selections, arguments.arguments, warn)
-    known = open_home(arguments.home or default_root())
-    with working_home(known) as home:
-        options = Options(
-            run="gate",
-            selections=gate.selections,
-            budget_s=limit_s,
-            seed=SEED,
-            parallel=arguments.parallel or len(host.cores()),
-            command=shlex.join(["fuzz", *sys.argv[1:]]),
-            elsewhere=True,
-            executions=arguments.executions or EXECUTIONS,
-            mode=GATE,
-            fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
-        )
-        plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
-        plan = base_contracts.applied(plan, code)
+    with contextlib.ExitStack() as stack:
+        with time_limit.enforced(deadline_s):
+            change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
+            gate = Gate(change, arguments.selections, arguments.arguments, warn, deadline_s)
+            known = open_home(arguments.home or default_root())
+            home = stack.enter_context(working_home(known))
+            options = _options(arguments, gate.selections, limit_s)
+            plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
+            plan = base_contracts.applied(plan, code)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
-        deadline_s = time.monotonic() + limit_s
-        own_runs = old_gaps.OldGaps(change, plan.jobs, options)
+        own_runs = old_gaps.OldGaps(change, plan.jobs, options, deadline_s)
         base = old_crashes.GateBase(
             home, known, code, deadline_s, strict, own_runs, arguments.fail_on_known
         )
         options = dataclasses.replace(
-            plan.options, compare_with_base=base.compare, is_old_gap=own_runs.has
+            plan.options,
+            compare_with_base=base.compare,
+            is_old_gap=own_runs.has,
+            reserved_s=time.monotonic() - began_s,
         )
         console = functools.partial(_console, is_verbose=arguments.is_verbose)
-        listeners = sinks(arguments.as_json, arguments.junit, console)
+        listeners = sinks(arguments.as_json, arguments.junit, console, is_gate=True)
         return execute(plan._replace(options=options), listeners, opening)
+
+
+def _options(arguments: _Arguments, selections: tuple[str, ...], limit_s: float) -> Options:
+    return Options(
+        run="gate",
+        selections=selections,
+        budget_s=limit_s,
+        seed=SEED,
+        parallel=arguments.parallel or len(host.cores()),
+        command=shlex.join(["fuzz", *sys.argv[1:]]),
+        elsewhere=True,
+        executions=arguments.executions or EXECUTIONS,
+        mode=GATE,
+        fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
+    )
 
 
 def _limit_s(arguments: _Arguments) -> float:

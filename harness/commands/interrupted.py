@@ -1,4 +1,4 @@
-"""The summary of a `fuzz run` or `fuzz gate` that is interrupted before any job has started."""
+"""The summary of a `fuzz run` or `fuzz gate` that is cut short before any job has started."""
 
 from __future__ import annotations
 
@@ -10,10 +10,12 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.execution import interrupted_events
 from fuzzfarm.harness.support import signals
+from fuzzfarm.targets.support.errors import MissingError
 
 Sinks = Callable[[bool, pathlib.Path | None], Sequence[Callable[[], Sink]]]
 """A function that takes the options --json and --junit and returns factories of event sinks."""
@@ -29,20 +31,22 @@ def summarized(sinks: Sinks) -> Callable[[Callable[..., int]], Callable[..., int
             try:
                 signals.release()
                 return command(**given)
-            except KeyboardInterrupt:
+            except KeyboardInterrupt as cause:
                 signals.hold()
-                _summarize(sinks, given, time.monotonic() - began_s)
-                return signals.INTERRUPTED
+                is_late = isinstance(cause, signals.TimeLimitReached)
+                reason = StopReason.TIME_LIMIT if is_late else StopReason.INTERRUPTED
+                _summarize(sinks, given, time.monotonic() - began_s, reason)
+                return MissingError.exit_code if is_late else signals.INTERRUPTED
 
         return interruptible
 
     return decorate
 
 
-def _summarize(sinks: Sinks, given: dict[str, Any], wall_s: float) -> None:
+def _summarize(sinks: Sinks, given: dict[str, Any], wall_s: float, reason: StopReason) -> None:
     """Report a run without jobs. It has done nothing, so it gets no event log."""
     command = shlex.join(["fuzz", *sys.argv[1:]])
-    started, finished = interrupted_events(given["selections"], command, wall_s)
+    started, finished = interrupted_events(given["selections"], command, wall_s, reason)
     listeners = Listeners((make() for make in sinks(given["as_json"], given.get("junit"))), Stop())
     if given["as_json"]:  # programs rely on the first event of a run
         listeners.receive(started)

@@ -15,17 +15,21 @@ if TYPE_CHECKING:
 
 
 def sinks(
-    as_json: bool, junit: pathlib.Path | None, console: Callable[[], Sink] | None = None
+    as_json: bool,
+    junit: pathlib.Path | None,
+    console: Callable[[], Sink] | None = None,
+    *,
+    is_gate: bool = False,
 ) -> list[Callable[[], Sink]]:
     """Return the factories of the requested sinks. `console` replaces the usual console."""
     makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or run_console]
-    return makers if junit is None else [*makers, lambda: _junit(junit)]
+    return makers if junit is None else [*makers, lambda: _junit(junit, is_gate=is_gate)]
 
 
-def _junit(path: pathlib.Path) -> Sink:
+def _junit(path: pathlib.Path, *, is_gate: bool) -> Sink:
     from fuzzfarm.harness.output.junit import Junit
 
-    return Junit(path)
+    return Junit(path, is_gate=is_gate)
 
 
 def run_console(*, is_verbose: bool = False, every_crash: bool = False) -> Sink:

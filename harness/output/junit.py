@@ -37,8 +37,9 @@ _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U00
 class Junit:
     """An event sink that writes the file when the run ends. A job without tests is one case."""
 
-    def __init__(self, path: pathlib.Path) -> None:
+    def __init__(self, path: pathlib.Path, *, is_gate: bool = False) -> None:
         self._path = path
+        self._is_gate = is_gate
         self._jobs: dict[str, list[ET.Element]] = {}
         self._crashes: dict[str, list[CrashFound]] = {}
         self._descriptions: dict[str, CrashTold] = {}
@@ -73,6 +74,9 @@ class Junit:
                 self._items = items
             case RunFinished() as run:
                 self._add_gaps()
+                if self._is_gate and run.stop_reason.is_cut_short:
+                    case = self._add("gate", "ran to its end", run.wall_s)
+                    ET.SubElement(case, "error", type="not tested", message="it was cut short")
                 for result in self._results:
                     self._settle(*result, run)
                 _write(self._path, [_suite(job, cases) for job, cases in self._jobs.items()])

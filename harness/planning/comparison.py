@@ -43,3 +43,5 @@ class Comparison(NamedTuple):
     """The reasons why other crashes were not compared with the base."""
     widened: Mapping[str, FailedInput] = {}
     """An input that passes on the base, for each crash that would otherwise be tolerated."""
+    unsettled: Mapping[str, str] = {}
+    """The crashes whose comparison was cut short, each with the reason."""

@@ -13,11 +13,12 @@ import pathlib
 import shutil
 import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import server_subjects
@@ -26,7 +27,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
-from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
+from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
@@ -95,12 +96,15 @@ class Builder:
         """Make the builds and the child processes of this block use a revision's code."""
         if not any((checkout / name).exists() for name in ROOT_MARKERS):
             (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
-        link_dependencies(self.root, checkout)
         variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
         if not self.is_native:
             paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
             variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
-        with contextlib.chdir(checkout), _environment(variables):
+        with (
+            revision_builds.entered(self.root, checkout, scratch),
+            contextlib.chdir(checkout),
+            revision_builds.environment(variables),
+        ):
             yield
 
     def built(self, checkout: pathlib.Path, scratch: pathlib.Path) -> Selected:
@@ -258,15 +262,3 @@ def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
         return [project_root() / test.partition("::")[0]] if test else []
     described = selected.subject.described
     return front_ends.named(selected.found.name).harness_files(described) if described else []
-
-
-@contextlib.contextmanager
-def _environment(variables: Mapping[str, str]) -> Iterator[None]:
-    before = {name: os.environ[name] for name in variables if name in os.environ}
-    os.environ.update(variables)
-    try:
-        yield
-    finally:
-        for name in variables:
-            del os.environ[name]
-        os.environ.update(before)

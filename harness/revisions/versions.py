@@ -17,7 +17,7 @@ from fuzzfarm.harness.changes.changed_files import Changes, changes, since
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import observer
-from fuzzfarm.harness.jobs import checkouts, strays
+from fuzzfarm.harness.jobs import checkouts, environments, strays
 from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support.early_start import variables
@@ -199,12 +199,15 @@ class Pair:
         first = [*dict.fromkeys((*map(str, roots), *checkout.import_path()))]
         return side._replace(first=first, start=str(start) if start and start.is_dir() else "")
 
-    def apart(self, side: Side, home: Home) -> Side:
+    def apart(self, side: Side, home: Home, limit_s: float) -> Side:
         """Return the base's side with its own dependencies. Raise MissingError if that fails."""
         python = self.base.python
         if (checkout := self.base.checkout) is not None:
             commit = checkout.changes.commit
-            built = checkouts.prepare(home.envs, self.job.selected, checkout.project, commit)
+            limit_s = min(limit_s, environments.INSTALL_TIMEOUT_S)
+            built = checkouts.prepare(
+                home.envs, self.job.selected, checkout.project, commit, limit_s=limit_s
+            )
             python = str(built.python)
         return side._replace(python=python, first=(), last=())
 

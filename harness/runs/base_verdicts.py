@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Collection, Generator, Iterator
 
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.events.events import Event, Noticed
+from fuzzfarm.harness.events.events import Event, Evidence, Noticed
 from fuzzfarm.harness.failures.frames import is_library
 from fuzzfarm.harness.jobs import replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
@@ -20,6 +20,7 @@ from fuzzfarm.harness.runs.confirmation.reproduction import SURE
 from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.harness.runs.run_status import SortedCrashes, sorted_crashes
 from fuzzfarm.harness.runs.widened_crashes import widening_by
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 
 
 def compared(
@@ -30,6 +31,8 @@ def compared(
     crashes = sorted_crashes(found, options)
     if options.compare_with_base is None:
         return crashes
+    for name in findings.regressions.keys() & found.keys():
+        yield from _as_new(findings, name)
     confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))
     twins = _twins(findings, confirmed, options)
     names = sorted({*crashes.unaccepted}.difference(excused, twins))
@@ -45,13 +48,22 @@ def compared(
         found[name] = found[name]._replace(new=False, regressed=False, accepted=accepted)
         yield findings.jobs[name], Noticed(f"{name} is known, as the same failure as {first}")
         yield findings.jobs[name], found[name]
-    wider = comparison.widened
+    wider = {
+        name: failed for name, failed in findings.regressions.items() if name in comparison.old
+    }
+    wider |= comparison.widened
     for name, failed in wider.items():
         if twins.get(name) not in (*wider, *comparison.new):
             yield from _widened(findings, failed, twins.get(name))
-    old = [name for name in comparison.old if name not in wider]
-    old += [name for name, first in twins.items() if first in old and name not in wider]
-    return sorted_crashes(found, options).with_old(old)
+    brought = {*wider, *comparison.new, *findings.regressions}
+    unsettled = {name: why for name, why in comparison.unsettled.items() if name not in brought}
+    unsettled |= {name: unsettled[first] for name, first in twins.items() if first in unsettled}
+    for name in sorted(unsettled.keys() & found.keys()):
+        reason = f"it may be a regression, but {unsettled[name]}"
+        yield findings.jobs[name], Evidence(Owed.FINDING, (name,), False, reason)
+    old = [name for name in comparison.old if name not in brought]
+    old += [name for name, first in twins.items() if first in old and name not in brought]
+    return sorted_crashes(found, options).with_old(old).without(unsettled)
 
 
 def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
@@ -145,7 +157,7 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
     added = [name for name in names if findings.jobs[name].name in options.supplementary]
     others = (name for name in names if name not in added and not findings.found[name].is_optional)
     firsts = {location(name): name for name in others}
-    undecided = (name for name in added if name not in findings.kept)
+    undecided = (name for name in added if name not in (*findings.kept, *findings.regressions))
     return {name: firsts[location(name)] for name in undecided if location(name) in firsts}
 
 

@@ -16,7 +16,7 @@ from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
-from fuzzfarm.harness.planning.options import Stop, new_name
+from fuzzfarm.harness.planning.options import Options, Stop, new_name
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs import run_phase
 from fuzzfarm.harness.runs.run_lock import in_use
@@ -41,7 +41,8 @@ def execute(
 
     The events in `opening` directly follow `RunStarted`. A steered mode needs `steering`.
     """
-    if prepared_s := status_line.elapsed_s():
+    prepared_s = status_line.elapsed_s()
+    if prepared_s and not plan.options.mode.must_finish:  # a gate's limit covers its preparation
         plan = plan._replace(options=dataclasses.replace(plan.options, prepared_s=prepared_s))
     if plan.options.executions == 0:
         from fuzzfarm.harness.runs.corpus_replay import CorpusReplay
@@ -56,7 +57,12 @@ def execute(
         from fuzzfarm.harness.runs.supervisor import Supervisor
 
         _require_known(plan, slots.close)
-        supervisor = Supervisor(plan.home, slots, plan.options, stop, steering)
+        if plan.options.compare_with_base is None:
+            supervisor = Supervisor(plan.home, slots, plan.options, stop, steering)
+        else:
+            from fuzzfarm.harness.runs.gate_supervisor import GateSupervisor
+
+            supervisor = GateSupervisor(plan.home, slots, plan.options, stop)
         events = supervisor.events()
         if not plan.options.mode.is_steered:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
@@ -154,6 +160,8 @@ def _publish(
     from fuzzfarm.harness.runs.run_status import NOT_TESTED
 
     events = settled(plan, plan.review(events), forwards_evidence=plan.options.mode.is_steered)
+    if plan.options.mode.must_finish:
+        events = _with_true_end(events, plan.options, stop)
     code = NOT_TESTED
     opening = (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
@@ -171,17 +179,40 @@ def _publish(
     return code
 
 
+def _with_true_end(events: Iterable[Envelope], options: Options, stop: Stop) -> Iterator[Envelope]:
+    """Yield the events of a gate, whose account may have asked the base after the jobs ended."""
+    from fuzzfarm.harness.events.events import RunFinished
+    from fuzzfarm.harness.runs.account import exit_code
+    from fuzzfarm.harness.runs.run_status import FAILED
+
+    began_s = time.monotonic() - options.reserved_s
+    for envelope in events:
+        end = envelope.event
+        if isinstance(end, RunFinished):
+            end = end._replace(wall_s=round(time.monotonic() - began_s, 3))
+            is_late = end.wall_s >= options.budget_s
+            if (stop.requested or is_late) and not end.stop_reason.is_cut_short:
+                reason = StopReason.INTERRUPTED if stop.requested else StopReason.TIME_LIMIT
+                code = exit_code(reason, (), has_findings=end.exit_code == FAILED)
+                end = end._replace(reason=reason.stored(), exit_code=code)
+        yield envelope._replace(event=end)
+
+
 def interrupted_events(
-    selections: Sequence[str], command: str, wall_s: float
+    selections: Sequence[str],
+    command: str,
+    wall_s: float,
+    reason: StopReason = StopReason.INTERRUPTED,
 ) -> tuple[Envelope, Envelope]:
-    """Return the first and the last event of a run that was interrupted while it was planned."""
+    """Return the first and the last event of a run that was cut short while it was planned."""
     from fuzzfarm.harness.events.events import Envelope, RunFinished, RunStarted
+    from fuzzfarm.harness.runs.account import exit_code
 
     started = RunStarted(
         tuple(selections), jobs=(), budget_s=0.0, seed=0, parallel=0, command=command
     )
-    reason = StopReason.INTERRUPTED.stored()
-    finished = RunFinished(reason, signals.INTERRUPTED, (), (), (), round(wall_s, 3))
+    code = exit_code(reason, (), has_findings=False)
+    finished = RunFinished(reason.stored(), code, (), (), (), round(wall_s, 3))
     name = new_name()
     now_s = time.time()
     return Envelope(name, now_s, None, started), Envelope(name, now_s, None, finished)

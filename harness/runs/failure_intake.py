@@ -56,6 +56,11 @@ class FailureIntake:
         self.growth = Growth(findings)
         self.unjudged = UnjudgedInputs(findings)
 
+    @property
+    def postponed(self) -> Sequence[Occurrence]:
+        """The failures that wait for `release`."""
+        return self._postponed
+
     def receive(self, running: RunningJob, message: messages.Message) -> Iterator[CrashFound]:
         """Handle a message if it is about a failure, and yield any crash that it settles."""
         job = running.job

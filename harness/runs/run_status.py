@@ -35,16 +35,21 @@ class SortedCrashes(NamedTuple):
 
     def with_old(self, old: Collection[str]) -> SortedCrashes:
         """Return the crashes with those of the base among the known ones."""
+        others = self.without(old)
+        return others._replace(known=(*others.known, *old), old=tuple(old))
+
+    def without(self, removed: Collection[str]) -> SortedCrashes:
+        """Return the crashes without a verdict on some confirmed ones."""
 
         def others(crashes: tuple[str, ...]) -> tuple[str, ...]:
-            return tuple(crash for crash in crashes if crash not in old)
+            return tuple(crash for crash in crashes if crash not in removed)
 
         return self._replace(
             new=others(self.new),
             regressed=others(self.regressed),
             unaccepted=others(self.unaccepted),
-            known=(*others(self.known), *old),
-            old=tuple(old),
+            known=others(self.known),
+            old=others(self.old),
         )
 
     def failing(self, options: Options, excused: Collection[str]) -> list[str]:

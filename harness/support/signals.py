@@ -38,6 +38,10 @@ BLOCKED_S = 3.0
 """The time after which an interrupted command discards output to a blocked stdout or stderr."""
 
 
+class TimeLimitReached(KeyboardInterrupt):
+    """The time limit of a command ends its preparation, with the same cleanup as a signal."""
+
+
 class _State:
     """The signals that this process has received, and what is still to be done about them."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import math
 import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -71,7 +72,11 @@ class Diff:
         without_callables: list[str] = []
         is_needed = bool(self.request.selections) or not pairs
         compared = subjects.ComparedSubjects(
-            self.base, code.change, accepted, NOT_TESTED if is_needed else 0
+            self.base,
+            code.change,
+            accepted,
+            NOT_TESTED if is_needed else 0,
+            self.request.budget_s or math.inf,
         )
         has_alternatives = len(pairs) > 1 and not self.request.selections
 
@@ -96,7 +101,7 @@ class Diff:
                 (folder := scratch / str(number)).mkdir()
                 base = None
                 if pair.locations:
-                    base = self._runnable(pair, folder)
+                    base = self._runnable(pair, folder, compared)
                 imports.check(pair, code, folder, base)
                 if base is not None and pair.packages[0].name not in imports.broken:
                     lost += lost_names(pair, base, folder)
@@ -115,20 +120,22 @@ class Diff:
                 self.began_s,
                 compared,
             )
-            return self._compare(review, conclude, sinks)
+            return self._compare(review, conclude, sinks, compared.built_s)
 
     def _compare(
         self,
         review: DiffReview,
         conclude: Callable[[Results], Iterator[Item]],
         sinks: Sequence[Callable[[], Sink]],
+        built_s: float,
     ) -> int:
         jobs = [compared.job for compared in review.jobs]
         if not jobs:
             options = Options(new_name(), (), 0.0, 0, 0, self.command)
             started = interrupted_events((), self.command, 0.0)[0]._replace(run=options.run)
+            wall_s = round(time.time() - self.began_s, 3)
             end = started._replace(
-                event=RunFinished(StopReason.NOTHING_LEFT.stored(), NOT_TESTED, (), (), (), 0.0)
+                event=RunFinished(StopReason.NOTHING_LEFT.stored(), NOT_TESTED, (), (), (), wall_s)
             )
             plan = Plan(self.home, [], options, review=review, conclude=conclude)
             return execute_elsewhere(plan, lambda _: [started, end], sinks)
@@ -141,6 +148,8 @@ class Diff:
         with planned(request, self.command, self.warn, make) as plan:
             # A return that the base has too does not fail a comparison.
             options = dataclasses.replace(plan.options, records_returns=False)
+            if request.budget_s is not None:
+                options = dataclasses.replace(options, reserved_s=options.reserved_s + built_s)
             reviewed = plan._replace(
                 options=options, review=review, conclude=conclude, owes_kept_inputs=False
             )
@@ -230,14 +239,17 @@ class Diff:
         job = dataclasses.replace(job, focus=str(focus), comparison=str(folder))
         return ComparedJob(job, base, pair.new_side(folder), edited)
 
-    def _runnable(self, pair: Pair, folder: pathlib.Path) -> Side:
+    def _runnable(
+        self, pair: Pair, folder: pathlib.Path, compared: subjects.ComparedSubjects
+    ) -> Side:
         """Return the base's side. It gets its own dependencies if it does not run with ours."""
         side = pair.side(folder)
         problem = "its compiled modules differ" if pair.needs_build else _problem(side, folder)
         if problem:
             self.warn(f"running {self.base.name} with its own dependencies: {problem}")
             try:
-                side = pair.apart(side, self.home)
+                with compared.building() as left_s:
+                    side = pair.apart(side, self.home, left_s)
                 problem = _problem(side, folder)
             except MissingError as error:
                 problem = str(error)

@@ -13,6 +13,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, SurveyRequest
@@ -22,7 +23,6 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import Written
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.support import user_code
-from fuzzfarm.targets.support.checkouts import link_dependencies
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts
 from fuzzfarm.targets.toolkit.contracts import Contract
@@ -73,10 +73,11 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
         raise FarmError(f"the base has no {name}")
     if any(f"{today}/" in text for text in (entry.program.build, *entry.program.command)):
         raise FarmError(f"{name} names the working tree")
-    link_dependencies(today, folder)
     on_base = from_folders(job, name, ())
     selected = program_builds.with_program(on_base.selected, entry.program)
-    built = program_builds.prepare(selected, checkout.folder.parents[1])
+    scratch = checkout.folder.parents[1]
+    with revision_builds.entered(today, folder, scratch):
+        built = program_builds.prepare(selected, scratch)
     return dataclasses.replace(on_base, selected=built)
 
 

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import math
 import pathlib
+import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
@@ -17,6 +20,7 @@ from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versio
 from fuzzfarm.harness.revisions.diff.subject_versions import ChangedCall
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.contracts import surveys
+from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyRequest
@@ -25,6 +29,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.support import deadlines, user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.binaries import builds
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 FURTHER_INPUTS: Final = 200
@@ -64,6 +69,10 @@ class ComparedSubjects:
     accepted: list[dict[str, Any]]
     untested_code: int
     """The exit code for a subject that cannot be compared."""
+    budget_s: float = math.inf
+    """The time that all builds of the base may take together."""
+    built_s: float = 0.0
+    """The part of that time which they have taken."""
     found: list[DifferenceFound] = dataclasses.field(default_factory=list)
     items: list[Item] = dataclasses.field(default_factory=list)
     jobs: set[str] = dataclasses.field(default_factory=set)
@@ -77,11 +86,13 @@ class ComparedSubjects:
         request = SurveyRequest(0, LIMIT_S, is_compared=True, further=FURTHER_INPUTS)
         request = surveys.completed(request, jobs, home)
         try:
-            on_base = self._on_base(job, focus.with_name("release"))
+            with self.building():
+                on_base = self._on_base(job, focus.with_name("release"))
         except FarmError as error:
             if job.selected.program is None:
                 raise
-            self.items.append(not_tested(Owed.JOB, name, str(error), self.untested_code))
+            code = NOT_TESTED if isinstance(error, builds.BuildTimeoutError) else self.untested_code
+            self.items.append(not_tested(Owed.JOB, name, str(error), code))
             return
         before = surveys.ask(on_base, request)
         request = request._replace(focus=str(focus))
@@ -105,6 +116,17 @@ class ComparedSubjects:
         results = before.results, after.results
         changed = subject_versions.changed_calls((on_base, job), results, request)
         self.found += differences(jobs, changed, self.change, self.accepted)
+
+    @contextlib.contextmanager
+    def building(self) -> Iterator[float]:
+        """Charge a block to the budget, end its builds in time, and yield the seconds left."""
+        began_s = time.monotonic()
+        left_s = max(self.budget_s - self.built_s, 0.0)
+        try:
+            with builds.until(began_s + left_s):
+                yield left_s
+        finally:
+            self.built_s += time.monotonic() - began_s
 
     def _on_base(self, job: Job, scratch: pathlib.Path) -> Job:
         if self.base.changes is not None:

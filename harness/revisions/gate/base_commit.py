@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import json
+import math
 import os
 import pathlib
 import re
 import subprocess
 import sys
+import tempfile
+import time
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -17,7 +20,7 @@ from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.revisions.affected import name_of
-from fuzzfarm.harness.revisions.gate import base_environment
+from fuzzfarm.harness.revisions.gate import base_environment, time_limit
 from fuzzfarm.targets.discovery import former_names, pytest_settings
 from fuzzfarm.targets.discovery.hypothesis_files import CONFTEST
 from fuzzfarm.targets.discovery.ignored import is_ignored
@@ -144,7 +147,7 @@ def _base_mentions_hypothesis(change: Changes) -> bool:
     )
 
 
-def has_broken(change: Changes, job: Job, refusal: str) -> bool:
+def has_broken(change: Changes, job: Job, refusal: str, deadline_s: float) -> bool:
     """Return whether the change is the reason why a harness cannot be loaded.
 
     That is so if the harness is new, if it runs on the base, or if it lacks a package that the
@@ -158,14 +161,14 @@ def has_broken(change: Changes, job: Job, refusal: str) -> bool:
         return change.root / source in change.files
     if any(word in refusal.lower().replace(",", " ").split() for word in _removed_words(change)):
         return "not installed" in refusal
-    return '"JobReady"' in events_of(change, job.name, executions=1, seed=1)
+    return '"JobReady"' in events_of(change, job.name, executions=1, seed=1, deadline_s=deadline_s)
 
 
-def events_of(change: Changes, job: str, executions: int, seed: int) -> str:
+def events_of(change: Changes, job: str, executions: int, seed: int, deadline_s: float) -> str:
     """Fuzz a job on the base, and return its events as lines of JSON."""
     with temporary_folder("fuzzfarm-base-") as home:
         options = (f"--executions={executions}", f"--seed={seed}", "--jobs=1", "--home", str(home))
-        return run_python(change, _RUN, "run", job, "--json", *options)
+        return run_python(change, _RUN, "run", job, "--json", *options, deadline_s=deadline_s)
 
 
 def _removed_words(change: Changes) -> set[str]:
@@ -179,16 +182,21 @@ def _removed_words(change: Changes) -> set[str]:
     return {it for name in names for it in (name, name.removeprefix("py")) if len(it) > 2}
 
 
-def run_python(change: Changes, code: str, *arguments: str) -> str:
-    """Run Python code in the base's copy of the working directory, and return its output."""
-    try:
+def run_python(change: Changes, code: str, *arguments: str, deadline_s: float = math.inf) -> str:
+    """Run Python code in the base's copy of the working directory, and return its output.
+
+    The output is empty if a signal or the monotonic deadline ends the process.
+    """
+    with contextlib.suppress(OSError, FarmError), tempfile.TemporaryFile() as output:
         checkout = checkout_of(change)
-        done = python_children.run(
+        process = python_children.start(
             [sys.executable, "-P", "-c", code, *arguments],
-            LIMIT_S,
             cwd=checkout.counterpart(pathlib.Path.cwd()),
             env=base_environment.variables(checkout),
+            stdout=output,
+            stderr=subprocess.DEVNULL,
         )
-    except (OSError, FarmError, subprocess.TimeoutExpired):
-        return ""
-    return os.fsdecode(done.raw_stdout)
+        if time_limit.wait(process, min(deadline_s, time.monotonic() + LIMIT_S)):
+            output.seek(0)
+            return os.fsdecode(output.read())
+    return ""

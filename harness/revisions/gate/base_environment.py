@@ -10,8 +10,10 @@ import sys
 from fuzzfarm.harness.changes.checkout import Checkout
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.harness.jobs import strays
+from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.user_code import project_root
 
 
 def variables(checkout: Checkout) -> dict[str, str]:
@@ -26,4 +28,5 @@ def variables(checkout: Checkout) -> dict[str, str]:
             pathlib.Path(farm).mkdir()
             pathlib.Path(farm, FARM).symlink_to(pathlib.Path(early_start.ROOT, FARM))
     own = checkout.import_path()
+    found |= revision_builds.variables(project_root(), checkout.project, checkout.folder.parents[1])
     return found | {"PYTHONPATH": os.pathsep.join(filter(None, (farm, *own, others)))}

@@ -13,9 +13,7 @@ import importlib
 import json
 import pathlib
 import pickle
-import signal
 import subprocess
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -25,22 +23,21 @@ from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, attempts, job_for
-from fuzzfarm.harness.revisions.gate import same_errors, widening
+from fuzzfarm.harness.revisions.gate import same_errors, time_limit, widening
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import python_children, running
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
-GRACE_S: Final = deadlines.scaled(5.0)
-"""The time that the process has to end its builds and servers, after it was asked to stop."""
-_POLL_S: Final = 0.05
 _LOG: Final = "base"
+
+
+class CutShortError(Exception):
+    """A signal or the time limit has ended the examination of the base."""
 
 
 class OnBase(enum.StrEnum):
@@ -52,6 +49,9 @@ class OnBase(enum.StrEnum):
     LACKS = "lacks"
     """The base fails in another way, rejects the input, or does not have the code."""
     UNKNOWN = "unknown"
+    """The base cannot run the inputs."""
+    UNASKED = "unasked"
+    """The examination was cut short, and another gate may get an answer."""
 
 
 class BaseAnswer(NamedTuple):
@@ -61,6 +61,12 @@ class BaseAnswer(NamedTuple):
     reason: str = ""
     passing: Sequence[int] = ()
     """For a question about repeats, the numbers of some inputs that pass on the base."""
+
+    def passed(self) -> Sequence[int]:
+        """Return `passing`. Raise CutShortError if the base has had no chance to answer."""
+        if self.outcome is OnBase.UNASKED:
+            raise CutShortError(self.reason)
+        return self.passing
 
 
 class TargetForm(NamedTuple):
@@ -92,7 +98,10 @@ class BaseRequest(NamedTuple):
 def ask(
     request: BaseRequest, variables: Mapping[str, str], deadline_s: float
 ) -> Iterator[tuple[int, BaseAnswer]]:
-    """Yield the number and the answer of each question that is settled before the deadline."""
+    """Yield the number and the answer of each question.
+
+    Raise CutShortError if the process is stopped, because that may have caused any of its answers.
+    """
     file = request.copy.parent.with_name("request")
     file.write_bytes(pickle.dumps(request))
     answers = file.with_name("answers")
@@ -106,13 +115,10 @@ def ask(
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
     )
-    try:
-        while process.poll() is None and time.monotonic() < deadline_s:
-            if signals.received():
-                break
-            time.sleep(_POLL_S)
-    finally:
-        _end(process)
+    if not time_limit.wait(process, deadline_s):
+        raise CutShortError(
+            time_limit.why_stopped(deadline_s) or "the replay on the base was killed"
+        )
     for line in answers.read_text("utf-8").split("\n")[:-1]:
         number, outcome, note, passing = json.loads(line)
         # The name of the temporary folder would make the output differ each time.
@@ -122,15 +128,6 @@ def ask(
             number,
             BaseAnswer(OnBase(outcome), note and f"the base cannot be run: {note}", passing),
         )
-
-
-def _end(process: python_children.Child) -> None:
-    process.terminate()
-    try:
-        process.wait(GRACE_S)
-    except subprocess.TimeoutExpired:
-        running.send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
-        process.wait()
 
 
 def main(arguments: list[str]) -> int:

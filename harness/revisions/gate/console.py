@@ -42,7 +42,8 @@ from fuzzfarm.targets.toolkit import mutator_errors
 _ENDS: Final = {
     StopReason.INTERRUPTED: "no verdict: the gate was interrupted",
     StopReason.TIME_LIMIT: (
-        "no verdict: the time limit was reached; look for a hang, or raise --minutes"
+        "no verdict: the time limit was reached; look for a hang or a slow build, or raise "
+        "--minutes"
     ),
     StopReason.DISK_FULL: "no verdict: the disk is full",
 }
@@ -85,6 +86,11 @@ class GateConsole:
             is_flaky = found.state != "unconfirmed"
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
+        judged = (*run.new_crashes, *run.known_crashes, *run.flaky_crashes, *run.possible_crashes)
+        for found in (found for crash, found in record.found.items() if crash not in judged):
+            _print_stderr(
+                f"not compared with the base: {found.crash}: {found.title}  {found.replay}"
+            )
         width = fitting.columns()
         layout = SummaryLayout(is_verbose=self._is_verbose, terminal=width)
         lines = [*crashes(record, run._replace(flaky_crashes=()), layout)]
@@ -106,10 +112,7 @@ class GateConsole:
         lines, jobs, ending = ([*fitting.fitted(part, width)] for part in parts)
         for line in job_rows.arranged(lines, jobs, [*ending, _verdict(run, record.items)]):
             print(line, flush=True)
-        preparation = (
-            f", after {record.prepared_s:.1f} s of preparation" if record.prepared_s else ""
-        )
-        _print_stderr(f"{run.wall_s:.1f} s{preparation}")
+        _print_stderr(f"{run.wall_s:.1f} s")
 
 
 def _without_possible_bugs(run: RunFinished) -> RunFinished:

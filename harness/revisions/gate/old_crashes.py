@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.changes.checkout import checkout_of
@@ -17,11 +16,16 @@ from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import describe
 from fuzzfarm.harness.planning.comparison import Comparison, FailingCrash, FailureRepeats
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay, widening
-from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, OnBase
+from fuzzfarm.harness.revisions.gate import (
+    base_environment,
+    base_questions,
+    base_replay,
+    time_limit,
+    widening,
+)
+from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, CutShortError, OnBase
 from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
-from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import git, progress
 from fuzzfarm.targets.support.errors import FarmError
@@ -69,24 +73,40 @@ class GateBase:
             crashes = [crash._replace(uses_values=crash.crash in redrawn) for crash in crashes]
             answers = self._answers([*crashes, *repeats])
         old, new, reasons, doubts = [], [], {}, []
+        unsettled: dict[str, str] = {}
         for crash, answer in zip(crashes, answers, strict=False):
-            if answer.outcome is OnBase.SAME:
+            if answer.outcome is OnBase.UNASKED:
+                unsettled[crash.crash] = answer.reason
+            elif answer.outcome is OnBase.SAME:
                 old.append(crash.crash)
             elif self._is_brought(crash, answer.outcome):
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
             elif crash.is_possible and not _is_type_error(store.load(self.home, crash.crash)):
                 doubts.append((crash.job, self._doubt(crash, answer)))
+        first = Comparison(old, new, [*_notices(crashes, reasons), *doubts], {}, unsettled)
+        return self._with_repeats(first, zip(repeats, answers[len(crashes) :], strict=True))
+
+    def _with_repeats(
+        self, first: Comparison, answered: Iterable[tuple[FailureRepeats, BaseAnswer]]
+    ) -> Comparison:
+        """Return the comparison with what the further inputs of the crashes have shown."""
+        notices = list(first.notices)
+        unsettled = dict(first.unsettled)
         widened: dict[str, FailedInput] = {}
-        for each, answer in zip(repeats, answers[len(crashes) :], strict=True):
-            name = each.crash.id
-            if name in old and answer.outcome is OnBase.UNKNOWN:
-                doubt = (each.job, f"{name} may have become wider: {answer.reason}")
-                if doubt not in doubts:
-                    doubts.append(doubt)
-            elif name not in (*new, *widened) and (failed := self._regression(each, answer)):
-                widened[name] = failed
-        return Comparison(old, new, [*_notices(crashes, reasons), *doubts], widened)
+        for repeats, answer in answered:
+            name = repeats.crash.id
+            if name in first.old and answer.outcome is OnBase.UNKNOWN:
+                doubt = (repeats.job, f"{name} may have become wider: {answer.reason}")
+                if doubt not in notices:
+                    notices.append(doubt)
+            elif name not in (*first.new, *widened):
+                try:
+                    if failed := self._regression(repeats, answer):
+                        widened[name] = failed
+                except CutShortError as error:
+                    unsettled[name] = str(error)
+        return first._replace(notices=notices, widened=widened, unsettled=unsettled)
 
     def _redrawn(self, crashes: Sequence[FailingCrash], answers: Sequence[BaseAnswer]) -> set[str]:
         """Return the crashes that only look new because an edited test draws in another order.
@@ -118,13 +138,18 @@ class GateBase:
         return not repeats.is_possible or self._is_near(repeats.crash)
 
     def _regression(self, repeats: FailureRepeats, answer: BaseAnswer) -> FailedInput | None:
-        """Return the smallest input that passes on the base and fails now, or None."""
-        inputs = [repeats.inputs[number] for number in answer.passing]
-        failing = widening.confirmed(self.home, repeats.job, inputs) if inputs else []
+        """Return the smallest input that passes on the base and fails now, or None.
+
+        Raise CutShortError if that remains open.
+        """
+        inputs = [repeats.inputs[number] for number in answer.passed()]
+        if not inputs:
+            return None
+        failing = widening.confirmed(self.home, repeats.job, inputs, self._require_time)
         if failing and widening.has_values(failing[0]):
             values = [stored_meanings.input_of(each.data, each.failure) for each in failing]
             (again,) = self._answers([repeats._replace(inputs=values)])
-            failing = [failing[number] for number in sorted(again.passing)]
+            failing = [failing[number] for number in sorted(again.passed())]
         return next(iter(failing), None)
 
     def _doubt(self, failing: FailingCrash, answer: BaseAnswer) -> str:
@@ -178,13 +203,16 @@ class GateBase:
     def _answers(self, asked: Sequence[FailingCrash | FailureRepeats]) -> list[BaseAnswer]:
         answers: dict[int, BaseAnswer] = {}
         reason = self.code.changes.unknown
+        outcome = OnBase.UNKNOWN
         if asked and not reason:
             try:
                 self._ask(asked, answers)
-                reason = self._why_stopped() or "the replay on the base ended unexpectedly"
+                reason = "the replay on the base ended unexpectedly"
+            except CutShortError as error:
+                outcome, reason = OnBase.UNASKED, str(error)
             except (OSError, FarmError, git.GitError) as error:
                 reason = f"the base cannot be run: {error}"
-        return [answers.get(at, BaseAnswer(OnBase.UNKNOWN, reason)) for at in range(len(asked))]
+        return [answers.get(at, BaseAnswer(outcome, reason)) for at in range(len(asked))]
 
     def _ask(
         self, asked: Sequence[FailingCrash | FailureRepeats], answers: dict[int, BaseAnswer]
@@ -203,7 +231,8 @@ class GateBase:
                 answers[at] = BaseAnswer(OnBase.LACKS, str(error))
             except FarmError as error:
                 answers[at] = BaseAnswer(OnBase.UNKNOWN, str(error))
-        if questions and not self._why_stopped():
+        if questions:
+            self._require_time()
             checkout, positions = checkout_of(code.changes), [*questions]
             if not checkout.project.is_dir():
                 raise FarmError("it lacks the project's folder")
@@ -212,17 +241,14 @@ class GateBase:
             for number, answer in base_replay.ask(request, variables, self.deadline_s):
                 answers[positions[number]] = answer
 
+    def _require_time(self) -> None:
+        if reason := time_limit.why_stopped(self.deadline_s):
+            raise CutShortError(reason)
+
     def _was_open(self, name: str) -> bool:
         """Return whether a crash was open before the gate, if only as a regressed one."""
         crash = pending.known(self.known, (name,))
         return isinstance(crash, Crash) and crash.is_open
-
-    def _why_stopped(self) -> str:
-        """Return why the base may not be examined any further, or ""."""
-        if signals.received():
-            return "the gate was interrupted before the base had run"
-        is_late = time.monotonic() >= self.deadline_s
-        return "the time limit was reached before the base had run" if is_late else ""
 
 
 def _is_type_error(crash: Crash) -> bool:

@@ -25,7 +25,10 @@ _LIST_BROKEN: Final = (
 class OldGaps:
     """The results of the base. A job runs there only if the gate would otherwise not pass."""
 
-    def __init__(self, change: Changes, jobs: Sequence[Job], options: Options) -> None:
+    def __init__(
+        self, change: Changes, jobs: Sequence[Job], options: Options, deadline_s: float
+    ) -> None:
+        self._deadline_s = deadline_s
         self._jobs = {job.name: job for job in jobs}
         self._change, self._options = change, options
         self._events: dict[str, list[dict[str, Any]]] = {}
@@ -50,7 +53,9 @@ class OldGaps:
         # The base gets more executions than the gate had, so that it rarely misses an old gap.
         cost = self._jobs[job].usual_engine.capabilities.execution_cost
         executions = max(2 * (self._options.executions or 0) // cost, MIN_EXECUTIONS)
-        printed = base_commit.events_of(self._change, job, executions, self._options.seed)
+        printed = base_commit.events_of(
+            self._change, job, executions, self._options.seed, self._deadline_s
+        )
         events = []
         for line in printed.splitlines():
             with contextlib.suppress(ValueError, TypeError):  # a target may print, too

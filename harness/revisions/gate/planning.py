@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.changes.changed_files import Changes
@@ -45,10 +46,12 @@ class Gate:
         selections: tuple[str, ...],
         arguments: tuple[str, ...],
         warn: Callable[[str], None],
+        deadline_s: float = math.inf,
     ) -> None:
         """Raise FarmError for a mistake in the selections, or if there is nothing to select."""
         self._changes = changes
         self._warn = warn
+        self._deadline_s = deadline_s
         self._registry = discover()
         self._is_default = not selections
         self._named = selections or _built_in_targets(self._registry, changes)
@@ -192,7 +195,7 @@ class Gate:
         if job.name in self.added:
             self._warn(f"to pass without this application, add its name to {ignored.SETTING}")
             return True
-        return base_commit.has_broken(self._changes, job, error)
+        return base_commit.has_broken(self._changes, job, error, self._deadline_s)
 
     def _broken_targets(self) -> Iterator[Item]:
         """Yield the targets that cannot be loaded. One that the change adds counts, too."""

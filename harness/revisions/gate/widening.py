@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence, single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
@@ -56,12 +57,17 @@ def passing_on_base(
             yield passing
 
 
-def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[FailedInput]:
-    """Return those of the inputs that fail each time in the working tree, smallest first."""
+def confirmed(
+    home: Home, job: Job, inputs: Sequence[bytes], require_time: Callable[[], None]
+) -> list[FailedInput]:
+    """Return those of the inputs that fail each time in the working tree, smallest first.
+
+    `require_time` is called around each replay, and raises an error if the gate has to end.
+    """
     found = []
     with replay_cases.replaying(home, job, deterministic=True) as replayer:
         for data in sorted(inputs, key=doubts.size):
-            if failed := _failing_each_time(replayer, job, data):
+            if failed := _failing_each_time(replayer, job, data, require_time):
                 found.append(failed)
                 if not has_values(failed):
                     break
@@ -73,12 +79,20 @@ def has_values(failed: FailedInput) -> bool:
     return bool(failed.failure.case or failed.failure.call)
 
 
-def _failing_each_time(replayer: Replayer, job: Job, data: bytes) -> FailedInput | None:
-    failure = replayer.attempt(data).failure
+def _failing_each_time(
+    replayer: Replayer, job: Job, data: bytes, require_time: Callable[[], None]
+) -> FailedInput | None:
+    def attempt() -> Failure | None:
+        require_time()
+        outcome = replayer.attempt(data)
+        require_time()  # the signal may have reached the replay, too
+        return outcome.failure
+
+    failure = attempt()
     if failure is None:
         return None
     repeats = (SURE_HANG if failure.kind == "hang" else SURE) - 1
-    is_sure = all(replayer.attempt(data).failure for _ in range(repeats))
+    is_sure = all(attempt() for _ in range(repeats))
     return FailedInput(job, data, failure) if is_sure else None
 
 

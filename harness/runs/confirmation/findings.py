@@ -91,6 +91,8 @@ class Findings:
         """The crashes that a regression input shows, whose name may be an earlier ID."""
         self.widened: set[str] = set()
         """The crashes with an input that has passed on earlier code."""
+        self.regressions: dict[str, FailedInput] = {}
+        """For the crashes that a gate has reported early, an input that passes on the base."""
         self.shown: dict[str, CrashTold] = {}
         """The descriptions of the crashes whose news is another input than their example."""
         self.error: OSError | None = None

@@ -1,6 +1,7 @@
 """Runs the commands that build native fuzz targets, and explains a failed build in one line.
 
-A build is the user's own command, so it runs outside the sandbox, as it would in a shell.
+A build is the user's own command, so it runs outside the sandbox, as it would in a shell. Only
+the build of another revision has a `WRAPPER`, which protects the working tree.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import contextlib
 import contextvars
 import dataclasses
 import fcntl
+import json
 import math
 import os
 import pathlib
@@ -25,11 +27,15 @@ from typing import IO, Final
 
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.user_code import corpus_name
 
 FOLDER: Final = "builds"
 """The folder in the state directory with the logs and locks of builds."""
+WRAPPER: Final = "FUZZ_BUILD_WRAPPER"
+"""Internal variable with the words, as JSON, that come before the command of each build."""
 TIMEOUT_S: Final = 3600.0
 """The limit of a build on an ordinary machine. Generated workflows depend on this value."""
 _SCALED_TIMEOUT_S: Final = deadlines.scaled(TIMEOUT_S)
@@ -151,7 +157,8 @@ def first_error(output: str) -> str:
 def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> FarmError:
     if code is None:
         return BuildTimeoutError(
-            f"the build of {build.name} did not end within {build.timeout_s:g} s: see its log {log}"
+            f"the build of {build.name} did not end within {round(build.timeout_s, 1):g} s: "
+            f"see its log {log}"
         )
     kind = MissingError if code == _NOT_FOUND else BuildError
     return kind(f"the build of {build.name} failed: {first_error(output)}: see its log {log}")
@@ -159,11 +166,13 @@ def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> 
 
 def _execute(build: Build, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
     """Return the exit code of the command, or None if it timed out."""
+    variables = {**os.environ, **build.variables}
+    wrapper = json.loads(variables.pop(WRAPPER, "[]"))
     try:
         process = subprocess.Popen(
-            build.command,
+            [*wrapper, *build.command],
             cwd=build.folder,
-            env={**os.environ, **build.variables},
+            env=variables,
             stdin=subprocess.DEVNULL,
             stdout=stdout,
             stderr=stderr,
@@ -182,8 +191,8 @@ def _execute(build: Build, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
         return None
     finally:
         if process.poll() is None:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
+            running.send(host.descendants(process.pid), signal.SIGKILL)  # some leave the group
+            running.send_group(process.pid, signal.SIGKILL)
             process.wait()
 
 

@@ -1,0 +1,146 @@
+"""Finds regressions among the failures of a gate while its jobs are still running.
+
+A gate stores its crashes only after the jobs, in an order that does not depend on timing. This
+module therefore stores nothing until then. It only reports what is certain already: an input that
+passes on the base, and fails in each replay of the change.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
+from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.output.crash_description import early_title, has_choices, replay_command
+from fuzzfarm.harness.output.group_description import cause_of
+from fuzzfarm.harness.planning.comparison import FailureRepeats
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
+from fuzzfarm.harness.runs.failure_intake import Occurrence
+from fuzzfarm.harness.runs.fix_check import shown_input
+from fuzzfarm.targets.toolkit import doubts
+
+WAIT_S: Final = 1.0
+"""The time for which a failure waits for a smaller input, and for other failures."""
+MOST_SHARE: Final = 0.25
+"""The share of the gate's time for asking the base early, which old crashes would waste."""
+
+
+class EarlyRegressions:
+    """The failures that wait for the base, and the regressions that were reported."""
+
+    def __init__(self, findings: Findings, options: Options) -> None:
+        assert options.compare_with_base is not None, "only a gate has a base"
+        self._compare = options.compare_with_base
+        self._findings = findings
+        self._waiting: dict[tuple[str, str], FailedInput] = {}
+        self._asked: set[tuple[str, str]] = set()
+        self._since_s = 0.0
+        self._spent_s = 0.0
+        self._regressions: dict[str, FailedInput] = {}
+        self._reported: dict[tuple[str | None, str], CrashFound] = {}
+
+    def note(self, postponed: Iterable[Occurrence]) -> None:
+        """Remember the smallest input of each failure that the base has not been asked about."""
+        for job, fingerprint, failure, data, _ in postponed:
+            self._offer((job.name, fingerprint), FailedInput(job, data, failure))
+        for crash, failed in self._findings.smallest.items():  # such as a regression input
+            self._offer((failed.job.name, crash), failed)
+
+    def _offer(self, key: tuple[str, str], failed: FailedInput) -> None:
+        if key in self._asked:
+            return
+        if not self._waiting:
+            self._since_s = time.monotonic()
+        self._waiting[key] = min(self._waiting.get(key, failed), failed, key=_order)
+
+    def is_due(self, working: Collection[str], passed_s: float) -> bool:
+        """Return whether to ask the base now. `working` are the jobs that have not ended."""
+        if not self._waiting or self._spent_s > MOST_SHARE * passed_s:
+            return False
+        has_ended = any(job not in working for job, _ in self._waiting)
+        return has_ended or time.monotonic() - self._since_s >= WAIT_S
+
+    def examine(self) -> list[tuple[Job, Event]]:
+        """Ask the base about the waiting failures, and return the events for the regressions."""
+        began_s = time.monotonic()
+        questions = [*filter(None, map(self._question, self._waiting.values()))]
+        self._asked.update(self._waiting)
+        self._waiting.clear()
+        widened = self._compare([], questions).widened if questions else {}
+        events = [
+            (failed.job, event) for failed in widened.values() for event in self._report(failed)
+        ]
+        self._spent_s += time.monotonic() - began_s
+        return events
+
+    def _question(self, failed: FailedInput) -> FailureRepeats | None:
+        crash = failed.as_crash(self._findings.home)
+        if crash.id in self._regressions or self._is_accepted(failed):
+            return None
+        # The rank of such a failure is not known yet, so it has to meet the stricter conditions.
+        is_possible = failed.job.engine.rank is not None or crash.is_optional
+        return FailureRepeats(crash, failed.job, [failed.data], is_possible)
+
+    def _is_accepted(self, failed: FailedInput) -> bool:
+        decided = rulings.read(rulings.place(failed.job.selected.found))
+        return acceptance_of(failed.as_crash(self._findings.home), decided) is not None
+
+    def _report(self, failed: FailedInput) -> Iterator[Event]:
+        findings = self._findings
+        crash = failed.as_crash(findings.home)
+        if crash.id in self._regressions or self._is_accepted(failed):
+            return
+        self._regressions[crash.id] = failed
+        if crash.id not in findings.found:
+            event = self._reported[failed.job.name, crash.id] = CrashFound(
+                crash=crash.id,
+                new=True,
+                state="confirmed",
+                reproduced=f"{_tries(failed)}/{_tries(failed)}",
+                kind=crash.kind,
+                title=early_title(crash),
+                size_bytes=len(crash.data),
+                replay=replay_command(crash, failed.job) + findings.suffix,
+                has_choices=has_choices(crash),
+                cause=cause_of(crash),
+            )
+            yield event
+        yield Noticed(
+            f"{crash.id} is a regression, so the gate will fail: {crash.title}\n"
+            f"  this passes on the base: {shown_input(crash)}\n"
+            "  the other jobs continue; Ctrl-C ends them, and prints the whole finding"
+        )
+
+    def repeats(self, job: str | None, event: CrashFound) -> bool:
+        """Return whether the event of a stored crash adds nothing to its early report."""
+        early = self._reported.get((job, event.crash))
+        if early is None or early is event:
+            return False
+        del self._reported[job, event.crash]
+        return event._replace(title=early.title, size_bytes=early.size_bytes) == early
+
+    def stored(self) -> Iterator[tuple[Job, Event]]:
+        """Store the reported regressions that the gate has had no time to confirm again."""
+        findings = self._findings
+        for failed in self._regressions.values():
+            crash = failed.as_crash(findings.home).id
+            found = findings.found.get(crash)
+            if found is None or found.state != "confirmed":
+                events = findings.confirm(failed, failed.job, _tries(failed))
+                yield from ((failed.job, event) for event in events)
+            findings.regressions[crash] = failed
+
+
+def _order(failed: FailedInput) -> tuple[int, int]:
+    return failed.failure.weakness, doubts.size(failed.data)
+
+
+def _tries(failed: FailedInput) -> int:
+    return SURE_HANG if failed.failure.kind == "hang" else SURE

@@ -1,0 +1,74 @@
+"""Runs one command of another revision's build, so that it cannot change the working tree.
+
+The checkout has links to the working tree's installed packages, through which a command such as
+`npm ci` would replace them. A shell command therefore gets copies. Where the kernel can, it also
+makes the working tree read-only, which stops writes through absolute paths and any other link.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+from typing import Final
+
+from fuzzfarm.harness.sandbox import landlock, mounts
+from fuzzfarm.harness.sandbox.policy import Rules, is_within
+from fuzzfarm.targets.support import checkouts
+from fuzzfarm.targets.support.platform import IS_LINUX, guardian
+
+_CACHES: Final = (
+    "CARGO_HOME", "CCACHE_DIR", "GOCACHE", "GOMODCACHE", "GOPATH", "HOME", "PIP_CACHE_DIR",
+    "RUSTUP_HOME", "SCCACHE_DIR", "TMPDIR", "UV_CACHE_DIR", "XDG_CACHE_HOME", "YARN_CACHE_FOLDER",
+    "NPM_CONFIG_CACHE", "npm_config_cache",
+)  # fmt: skip
+"""The variables for the folders of tools, which some CI services put inside the working tree."""
+_POLL_S: Final = 0.1
+_NOT_FOUND: Final = 127
+
+
+def main(arguments: list[str]) -> int:
+    """Run the command that follows the working tree, the checkout and the temporary folder."""
+    tree, checkout, scratch, use_kernel, *command = arguments
+    parent = os.getppid()
+    is_protected = bool(use_kernel) and _protect(tree, [checkout, scratch])
+    try:
+        if command[0] == "sh" or not is_protected:
+            checkouts.copy_dependencies(pathlib.Path(checkout))
+        if IS_LINUX:
+            guardian.adopt_orphans()
+        child = subprocess.Popen(command)
+    except OSError as error:
+        print(f"error: {error}", file=sys.stderr)
+        return _NOT_FOUND if isinstance(error, FileNotFoundError) else 1
+    try:
+        while os.getppid() == parent:  # a command that is killed cannot end its build itself
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                return child.wait(_POLL_S)
+        return 1
+    finally:
+        child.kill()
+        if IS_LINUX:  # a daemon would outlive the checkout that it works in
+            guardian.end_descendants()
+
+
+def _protect(tree: str, own: list[str]) -> bool:
+    """Make the working tree read-only for this process and its descendants, if that is possible."""
+    if not IS_LINUX:
+        return False
+    caches = (os.path.realpath(os.environ[name]) for name in _CACHES if os.environ.get(name))
+    inside = [path for path in (*own, *caches) if is_within(path, tree) and path != tree]
+    for path in inside:
+        with contextlib.suppress(OSError):  # the tool reports a folder that it cannot use
+            pathlib.Path(path).mkdir(parents=True, exist_ok=True)
+    rules = Rules(["/", *inside], [tree])
+    if mounts.protect_holes(rules):
+        return True
+    if landlock.abi() < landlock.MINIMUM_ABI:
+        return False
+    landlock.restrict(landlock.without_holes(rules))
+    if is_within(tree, os.path.realpath(os.environ.get("TMPDIR") or "/tmp")):
+        os.environ["TMPDIR"] = own[-1]  # nothing new can be created next to the working tree
+    return True
