@@ -10,6 +10,8 @@ SHORT: Final = 120
 MOST_SEARCHED: Final = 1 << 21
 _RUN: Final = re.compile(r"(.{1,64}?)\1{7,}", re.DOTALL)
 _LEAST_RUN: Final = 40
+_MOST_DECIMAL_BITS: Final = 14_000
+"""The size of the largest integer that Python converts to and from decimal digits."""
 
 
 def literal(value: object) -> str:
@@ -18,17 +20,26 @@ def literal(value: object) -> str:
     >>> print(literal([b"*1" * 500 + b":0", None]))
     [b"*1" * 500 + b":0", None]
     """
+    try:
+        return _literal(value)
+    except Exception:  # a result may be cyclic or too deep, and its `repr` is code under test
+        return f"<{type(value).__name__}>"
+
+
+def _literal(value: object) -> str:
+    if type(value) is int and value.bit_length() > _MOST_DECIMAL_BITS:
+        return hex(value)
     if type(value) is bytearray:
         return f"bytearray({literal(bytes(value))})"
     if isinstance(value, str | bytes):
         return _text(value)
     if type(value) is list:
-        return f"[{', '.join(map(literal, value))}]"
+        return f"[{', '.join(map(_literal, value))}]"
     if type(value) is tuple:
-        items = ", ".join(map(literal, value))
+        items = ", ".join(map(_literal, value))
         return f"({items},)" if len(value) == 1 else f"({items})"
     if type(value) is dict:
-        pairs = (f"{literal(key)}: {literal(item)}" for key, item in value.items())
+        pairs = (f"{_literal(key)}: {_literal(item)}" for key, item in value.items())
         return f"{{{', '.join(pairs)}}}"
     if type(value) is float and repr(value) in ("inf", "-inf", "nan"):
         return f'float("{value}")'

@@ -205,11 +205,15 @@ def _assertion(expression: str, node: Any, other: Any) -> str:
         return f"assert len({expression}) == {size}"
     if name := values.class_name(node):
         return f"assert type({expression}).__name__ == {name!r}"
-    return f"assert {_atom(expression)} != {values.written(other)}"
+    if values.is_literal(other):
+        return f"assert {_atom(expression)} != {values.written(other)}"
+    if name := values.class_name(other):
+        return f"assert type({expression}).__name__ != {name!r}"
+    return f"assert repr({expression}) != {values.written(other)!r}"
 
 
 def _value(text: str) -> object:
     try:
         return ast.literal_eval(text)
-    except (ValueError, SyntaxError, MemoryError, RecursionError):
+    except (ValueError, TypeError, SyntaxError, MemoryError, RecursionError):
         return text

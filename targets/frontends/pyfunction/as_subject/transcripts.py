@@ -106,7 +106,11 @@ def _objects_of(call: Call) -> list[object]:
     """Return the receiver and the arguments of a call that have an identity."""
     things = (getattr(call.function, "__self__", None), *call.arguments)
     plain = (type(None), int, str, bytes, bytearray, pathlib.PurePath)
-    return [thing for thing in things if not isinstance(thing, plain) and type(thing) is not object]
+    return [
+        thing
+        for thing in things
+        if not issubclass(type(thing), plain) and type(thing) is not object
+    ]
 
 
 def _outcome(code: Code, call: Call, root: str) -> ProgramOutcome:

@@ -27,8 +27,16 @@ def part_sources(value: object, source: str) -> list[str]:
     >>> part_sources((1, 2), "result"), part_sources({"used": 2}, "result")
     (['result[0]', 'result[1]'], ['"used"', 'result["used"]'])
     """
+    try:
+        return _part_sources(value, source)
+    except Exception:  # such a value has no `parts` either
+        return []
+
+
+def _part_sources(value: object, source: str) -> list[str]:
     if isinstance(value, Mapping):
-        return [part for key in map(literal, value) for part in (key, f"{source}[{key}]")]
+        keys = map(literal, parts(value)[::2])
+        return [part for key in keys for part in (key, f"{source}[{key}]")]
     if isinstance(value, list | tuple):
         return [f"{source}[{index}]" for index in range(len(value))]
     names = [*getattr(value, "__dict__", ())]
@@ -46,7 +54,7 @@ def source_of(wanted: object, value: object, source: str, depth: int = MOST_DEPT
     """
     if type(value) is type(wanted):
         return source if value == wanted else ""
-    if not depth or isinstance(value, BaseException):
+    if not depth or issubclass(type(value), BaseException):
         return ""
     inside = zip(parts(value), part_sources(value, source), strict=False)
     for part, part_source in inside:

@@ -8,6 +8,7 @@ import functools
 import inspect
 import io
 import itertools
+import keyword
 import numbers
 import operator
 import re
@@ -27,7 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.oracles.values import (
     TUPLE,
     VIEWS,
     is_equal,
-    written,
+    written_as_key,
 )
 
 MAX_DEPTH: Final = 40
@@ -103,7 +104,7 @@ class _Copier:
         if isinstance(value, Mapping):
             return self._items(value, depth)
         if isinstance(value, Set):
-            return ITEMS, dict.fromkeys(written(self.copy(item, depth)) for item in value)
+            return ITEMS, dict.fromkeys(written_as_key(self.copy(item, depth)) for item in value)
         if isinstance(value, list | tuple):
             return [self.copy(item, depth) for item in value]
         if hasattr(value, "isoformat") and not isinstance(value, type):
@@ -118,7 +119,7 @@ class _Copier:
 
     def _items(self, value: Mapping[Any, Any], depth: int) -> Any:
         pairs = ((self.copy(key, depth), self.copy(item, depth)) for key, item in value.items())
-        items = {written(key): item for key, item in pairs}
+        items = {written_as_key(key): item for key, item in pairs}
         return (ITEMS, items) if self._left >= 0 else ...
 
 
@@ -152,7 +153,7 @@ class _ExactCopier(_Copier):
         attributes: list[_Look] = []
         if is_own:
             names = sorted(_attributes(value))
-            attributes = [(f"{HOLE}.{name}", operator.attrgetter(name)) for name in names]
+            attributes = [(_attribute_view(name), operator.attrgetter(name)) for name in names]
         for view, look in (*contents, *attributes, *texts):
             copy = self._container if view == HOLE else self.copy
             try:
@@ -166,9 +167,9 @@ class _ExactCopier(_Copier):
             return ...
         if isinstance(value, dict):
             return self._items(value, depth)
-        items = [self.copy(item, depth) for item in value]
+        items = [self.copy(item, depth) for item in itertools.islice(value, MAX_EXACT_PARTS)]
         if isinstance(value, set | frozenset):
-            return (SET, sorted(map(written, items))) if self._left >= 0 else ...
+            return (SET, sorted(map(written_as_key, items))) if self._left >= 0 else ...
         return (TUPLE, items) if isinstance(value, tuple) else items
 
 
@@ -224,7 +225,14 @@ def _attributes(value: Any) -> list[str]:
     else:
         kind: Any = type(value)
         names = [*getattr(value, "__dict__", ()), *_slots(kind)]
-    return [name for name in names if not name.startswith("_")]
+    return [name for name in names if isinstance(name, str) and not name.startswith("_")]
+
+
+def _attribute_view(name: str) -> str:
+    """Return the expression for an attribute. An object's dictionary may have any key."""
+    if name.isidentifier() and not keyword.iskeyword(name):
+        return f"{HOLE}.{name}"
+    return f"getattr({HOLE}, {name!r})"
 
 
 @functools.lru_cache(MOST_CLASSES)

@@ -127,6 +127,20 @@ def written(node: Any) -> str:
     return repr(node)
 
 
+def written_as_key(node: Any) -> str:
+    """Return the snapshot of a key, or of a member of a set, as Python. Its sets are frozen.
+
+    >>> written_as_key((TUPLE, [(SET, ["1"]), (SET, [])]))
+    '(frozenset({1}), frozenset())'
+    """
+    node = _plain(node)
+    if _tag(node) == SET:
+        return f"frozenset({written(node)})" if node[1] else "frozenset()"
+    if _tag(node) == TUPLE:
+        return written((TUPLE, [(SHOWN, written_as_key(item)) for item in node[1]]))
+    return written(node)
+
+
 def common_length(one: str, other: str) -> int:
     """Return the number of characters with which two texts begin alike."""
     return len(os.path.commonprefix((one, other)))  # noqa: RUF071 - these are no paths
