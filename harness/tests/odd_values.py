@@ -112,7 +112,7 @@ MAKERS = {
     "odd attribute": lambda: with_attributes({"a b": 1, "class": 2, "\0": 3}),
     "number as attribute": lambda: with_attributes({1: 2}),
     "class": lambda: Plain,
-    "local class": lambda: type("<local>", (), {})(),
+    "local class": type("<local>", (), {}),
     "function": lambda: fail,
     "tuple like a tag": lambda: ("views", 1),
     **{
