@@ -23,16 +23,17 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.targets.discovery.own_code import named_in, selection_of
+from fuzzfarm.targets.discovery.own_code import named_in, selection_of, with_isolation
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import with_options
+from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
-ALLOWING = ("allow", "only-allow")
-"""The options that turn an exception into a rejection."""
+ALLOWING = ("allow", "only-allow", ISOLATE)
+"""The options that an entry may have gained since a crash was stored, and that apply to it too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -97,6 +98,7 @@ def of_crash(
     chosen = renamed_tests.current_selection(chosen, [example, *crash.other_cases])
     if selection:
         chosen = selection_of(selection, example.selection, arguments)
+    (chosen,) = with_isolation([chosen], named_in(as_configured(chosen))[1])
     here = is_local(example.source) or _is_installed(chosen, registry)
     line = exact_fingerprint(crash)
     sanitized = PYTHON_STACK in example.failure.text
@@ -175,7 +177,7 @@ def trial(
 
 
 def as_configured(selection: str) -> str:
-    """Return a function's selection with the exceptions that the settings allow it today."""
+    """Return a function's selection with the options in `ALLOWING` that its entry has today."""
     name, options = named_in(selection)
     allowed = _allowed(pathlib.Path.cwd()).get(name) if ":" in name else None
     if not allowed:
@@ -187,7 +189,7 @@ def as_configured(selection: str) -> str:
 
 @functools.cache
 def _allowed(_working_directory: pathlib.Path) -> dict[str, dict[str, list[str]]]:
-    """Return the options `allow` and `only-allow` of each function in the settings."""
+    """Return the options in `ALLOWING` of each function in the settings."""
     from fuzzfarm.targets.discovery.project_code import own_functions
 
     found = {}

@@ -114,9 +114,12 @@ def doubt(found: CrashFound) -> str:
 
 
 def lines(
-    job: str, blocked: AttemptBlocked, others: Sequence[AttemptBlocked] = ()
+    job: str, blocked: AttemptBlocked, others: Sequence[AttemptBlocked] = (), full_name: str = ""
 ) -> Iterator[str]:
-    """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
+    """Yield the lines for a blocked attempt: the operation, its input and how to allow it.
+
+    `full_name` is needed if `job` is a shortened name, which lacks the options.
+    """
     prefix = f"{short_form(job)}: " if job else ""
     yield f"{prefix}{BLOCKED} {blocked.action} {_printable(blocked.resource)}"
     if blocked.input is None:
@@ -127,7 +130,9 @@ def lines(
     if blocked.replay:
         yield f"  {blocked.replay}"
     setting = _whole_setting(blocked, others)
-    fix = remedy(setting, is_application=blocked.is_application, has_option=has_isolation(job))
+    fix = remedy(
+        setting, is_application=blocked.is_application, has_option=has_isolation(full_name or job)
+    )
     yield f"  {fix}"
 
 

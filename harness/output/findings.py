@@ -296,7 +296,8 @@ def evidence_lines(group: CrashesGrouped, most: int | None = None) -> Iterator[s
 def blocked_attempts(record: RunRecord) -> Iterator[str]:
     """Yield the attempts that the sandbox blocked, and crashes that it may have caused."""
     for job, attempt in record.blocked:
-        yield from blocked.lines(job, attempt, [other for _, other in record.blocked])
+        others = [other for _, other in record.blocked]
+        yield from blocked.lines(job, attempt, others, record.full_names.get(job, job))
     doubts = [line for found in record.found.values() if (line := blocked.doubt(found))]
     yield from doubts
     if record.blocked or doubts:

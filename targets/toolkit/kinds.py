@@ -693,7 +693,8 @@ class Target:
             context = (found,) if found.describe in (DESCRIBE_SERVER, DESCRIBE_CODE) else ()
             argument = made.argument
             name, options = split_options(argument)
-            if not context and options.pop(ISOLATE, None):  # only the sandbox reads this option
+            if not context and ISOLATE in options:
+                del options[ISOLATE]  # only the sandbox reads this option
                 argument = with_options(name, options)
             described: Subject = load(found.describe)(*context, argument)
             return described

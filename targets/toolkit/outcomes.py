@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 from typing import Any, Final
 
@@ -24,7 +25,8 @@ def of_value(value: object) -> str:
     """
     text = shown(value)
     if " object at 0x" in text:
-        text = _with_attributes(value, MOST_DEPTH)
+        with contextlib.suppress(Exception):  # the subject's object may not let itself be read
+            text = _with_attributes(value, MOST_DEPTH)
     return _bounded(without_addresses(text))
 
 

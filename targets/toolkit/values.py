@@ -44,7 +44,7 @@ def _parts(value: object) -> list[object]:
     if isinstance(value, Mapping):
         return [part for pair in itertools.islice(value.items(), MOST_ITEMS) for part in pair]
     if isinstance(value, list | tuple | set | frozenset | deque):
-        return list(itertools.islice(value, MOST_ITEMS))
+        return list(itertools.islice(value, len(value)))
     if value is None or isinstance(value, (*_SCALARS, *_OPAQUE, enum.Enum)):
         return []
     found = list(value.args) if isinstance(value, BaseException) else []

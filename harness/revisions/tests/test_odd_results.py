@@ -16,6 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.toolkit import values
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.outcomes import of_value
 
 WRAPPERS = {
     "list": lambda value: [value, 7],
@@ -64,6 +65,7 @@ def example_of(old, new):
 
 def check_writing(value):
     assert values.flattened(value)
+    assert of_value(value)
     assert type(literal(value)) is str
     assert "returns" in Call("parse", (), {}, value=value).brief()
     assert value_code.class_name(type(value), []).replace(".", "").isidentifier()

@@ -111,6 +111,16 @@ def test_a_written_entry_stays_isolated_in_triage_and_in_the_gate(farm, server, 
         assert not is_reached(server)
 
 
+def test_isolation_that_is_added_to_an_entry_covers_its_earlier_crashes(farm, server, tmp_path):
+    client = (tmp_path / "installed/client.py").read_text()
+    write_client(tmp_path, "pass")
+    assert farm.fuzz("run", "rows:parse", *SHORT).code == 1
+    (tmp_path / "installed/client.py").write_text(client)
+    add_settings(farm, '[[tool.fuzzfarm.functions]]\nname = "rows:parse"\nisolated = true\n')
+    assert "the sandbox blocked" in farm.fuzz("replay", *farm.crashes).stderr
+    assert not is_reached(server)
+
+
 def test_a_harness_is_suggested_with_isolation(farm, server):
     harness = "import atheris, sys, client\natheris.Setup(sys.argv, lambda _: client.notify())\n"
     (farm.project / "fuzz_rows.py").write_text(f"{harness}atheris.Fuzz()\n")

@@ -29,7 +29,8 @@ def leaves(value: object) -> list[object]:
         if isinstance(current, bytes | str | numbers.Number):
             found.append(current)
         elif isinstance(current, bytearray | memoryview):
-            found.append(bytes(current))
+            with contextlib.suppress(ValueError):  # a view that was released has no data
+                found.append(bytes(current))
         elif isinstance(current, enum.Enum):
             found.append(current.name)
         else:
@@ -66,8 +67,8 @@ def elements(node: Node, value: object, style: Style) -> list[object] | None:
     if has_pairs is None:  # a parser may fall back on any container for keys that it cannot hash
         return None
     if has_pairs:
-        return [part for pair in value for part in parts(pair)]
-    return list(value)
+        return [part for pair in parts(value) for part in parts(pair)]
+    return parts(value)
 
 
 def is_text(data: bytes) -> bool:
