@@ -6,7 +6,7 @@ import abc
 import dataclasses
 import pathlib
 import select
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masked import remember
@@ -119,6 +119,14 @@ class Replayer(abc.ABC):
         while (outcome := self.poll_briefly()) is None:
             pass
         return outcome
+
+    def attempt_unless(self, data: bytes, must_stop: Callable[[], object]) -> ReplayOutcome | None:
+        """Do the same as `attempt`, but return None once the command must stop."""
+        self.submit(data)
+        while not must_stop():
+            if (outcome := self.poll_briefly()) is not None:
+                return None if must_stop() else outcome  # a signal may have ended the replay
+        return None
 
     def wait(self) -> ReplayOutcome:
         """Wait for the outcome. Raise FarmError or MissingError if the input cannot be run."""

@@ -101,7 +101,7 @@ class Builder:
             paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
             variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
         with (
-            revision_builds.entered(self.root, checkout, scratch),
+            revision_builds.entered(self.root, checkout),
             contextlib.chdir(checkout),
             revision_builds.environment(variables),
         ):

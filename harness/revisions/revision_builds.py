@@ -25,17 +25,17 @@ _MAIN = (
 
 
 @contextlib.contextmanager
-def entered(root: pathlib.Path, checkout: pathlib.Path, scratch: pathlib.Path) -> Iterator[None]:
+def entered(root: pathlib.Path, checkout: pathlib.Path) -> Iterator[None]:
     """Give a checkout the installed packages of the project `root`, and confine its builds."""
     link_dependencies(root, checkout)
-    with environment(variables(root, checkout, scratch)):
+    with environment(variables(root, checkout)):
         yield
 
 
-def variables(root: pathlib.Path, checkout: pathlib.Path, scratch: pathlib.Path) -> dict[str, str]:
+def variables(root: pathlib.Path, checkout: pathlib.Path) -> dict[str, str]:
     """Return the environment variables with which a process confines each of its builds."""
     tree = next((folder for folder in (root, *root.parents) if (folder / ".git").exists()), root)
-    folders = (str(folder.resolve()) for folder in (tree, checkout, scratch))
+    folders = (str(folder.resolve()) for folder in (tree, checkout))
     use_kernel = "yes" if permissions.mode() == permissions.ON else ""
     # Without -I, a module of the revision on PYTHONPATH could hide one of ours.
     python = (sys.executable, "-I", "-B", "-c", _MAIN, early_start.ROOT)

@@ -8,12 +8,13 @@ passes on the base, and fails in each replay of the change.
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import early_title, has_choices, replay_command
@@ -67,10 +68,10 @@ class EarlyRegressions:
         has_ended = any(job not in working for job, _ in self._waiting)
         return has_ended or time.monotonic() - self._since_s >= WAIT_S
 
-    def examine(self) -> list[tuple[Job, Event]]:
+    def examine(self, must_stop: Callable[[], bool]) -> list[tuple[Job, Event]]:
         """Ask the base about the waiting failures, and return the events for the regressions."""
         began_s = time.monotonic()
-        questions = [*filter(None, map(self._question, self._waiting.values()))]
+        questions = [*map(self._question, self._replayed(must_stop))]
         self._asked.update(self._waiting)
         self._waiting.clear()
         widened = self._compare([], questions).widened if questions else {}
@@ -80,23 +81,35 @@ class EarlyRegressions:
         self._spent_s += time.monotonic() - began_s
         return events
 
-    def _question(self, failed: FailedInput) -> FailureRepeats | None:
+    def _replayed(self, must_stop: Callable[[], bool]) -> Iterator[FailedInput]:
+        """Yield the waiting failures that are news, with the contracts that only a replay gives."""
+        waiting = [failed for failed in self._waiting.values() if self._is_news(failed)]
+        for name, job in {failed.job.name: failed.job for failed in waiting}.items():
+            with replay_cases.replaying(self._findings.home, job, deterministic=True) as replayer:
+                for data in (failed.data for failed in waiting if failed.job.name == name):
+                    outcome = replayer.attempt_unless(data, must_stop)
+                    if outcome is None:
+                        return
+                    if outcome.failure is not None:
+                        yield FailedInput(job, data, outcome.failure)
+
+    def _question(self, failed: FailedInput) -> FailureRepeats:
         crash = failed.as_crash(self._findings.home)
-        if crash.id in self._regressions or self._is_accepted(failed):
-            return None
         # The rank of such a failure is not known yet, so it has to meet the stricter conditions.
         is_possible = failed.job.engine.rank is not None or crash.is_optional
         return FailureRepeats(crash, failed.job, [failed.data], is_possible)
 
-    def _is_accepted(self, failed: FailedInput) -> bool:
+    def _is_news(self, failed: FailedInput) -> bool:
+        """Return whether the crash of a failure is neither reported nor accepted."""
+        crash = failed.as_crash(self._findings.home)
         decided = rulings.read(rulings.place(failed.job.selected.found))
-        return acceptance_of(failed.as_crash(self._findings.home), decided) is not None
+        return crash.id not in self._regressions and acceptance_of(crash, decided) is None
 
     def _report(self, failed: FailedInput) -> Iterator[Event]:
+        if not self._is_news(failed):
+            return
         findings = self._findings
         crash = failed.as_crash(findings.home)
-        if crash.id in self._regressions or self._is_accepted(failed):
-            return
         self._regressions[crash.id] = failed
         if crash.id not in findings.found:
             event = self._reported[failed.job.name, crash.id] = CrashFound(

@@ -66,7 +66,7 @@ class GateSupervisor(Supervisor):
         for worker in paused:
             worker.pause()
         try:
-            found = self._early.examine()
+            found = self._early.examine(lambda: self._stop.requested or self._left_s() <= 0)
         finally:
             for worker in paused:
                 worker.resume()

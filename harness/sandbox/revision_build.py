@@ -30,10 +30,10 @@ _NOT_FOUND: Final = 127
 
 
 def main(arguments: list[str]) -> int:
-    """Run the command that follows the working tree, the checkout and the temporary folder."""
-    tree, checkout, scratch, use_kernel, *command = arguments
+    """Run a build's command, and return its exit code. `home` is the build's state directory."""
+    tree, checkout, use_kernel, home, *command = arguments
     parent = os.getppid()
-    is_protected = bool(use_kernel) and _protect(tree, [checkout, scratch])
+    is_protected = bool(use_kernel) and _protect(tree, checkout, home)
     try:
         if command[0] == "sh" or not is_protected:
             checkouts.copy_dependencies(pathlib.Path(checkout))
@@ -54,12 +54,12 @@ def main(arguments: list[str]) -> int:
             guardian.end_descendants()
 
 
-def _protect(tree: str, own: list[str]) -> bool:
+def _protect(tree: str, checkout: str, home: str) -> bool:
     """Make the working tree read-only for this process and its descendants, if that is possible."""
     if not IS_LINUX:
         return False
     caches = (os.path.realpath(os.environ[name]) for name in _CACHES if os.environ.get(name))
-    inside = [path for path in (*own, *caches) if is_within(path, tree) and path != tree]
+    inside = [path for path in (checkout, home, *caches) if is_within(path, tree) and path != tree]
     for path in inside:
         with contextlib.suppress(OSError):  # the tool reports a folder that it cannot use
             pathlib.Path(path).mkdir(parents=True, exist_ok=True)
@@ -70,5 +70,5 @@ def _protect(tree: str, own: list[str]) -> bool:
         return False
     landlock.restrict(landlock.without_holes(rules))
     if is_within(tree, os.path.realpath(os.environ.get("TMPDIR") or "/tmp")):
-        os.environ["TMPDIR"] = own[-1]  # nothing new can be created next to the working tree
+        os.environ["TMPDIR"] = home  # nothing new can be created next to the working tree
     return True

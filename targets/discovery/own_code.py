@@ -114,15 +114,6 @@ def has_isolation(selection: str) -> bool:
     return ISOLATE in named_in(selection)[1]
 
 
-def option_arguments(options: Options) -> list[str]:
-    """Return the arguments of `fuzz run` for the options of a function."""
-    words = []
-    for key, values in options.items():
-        for value in values:
-            words += [f"--{key}"] if key == ISOLATE else [f"--{key}", value]
-    return words
-
-
 def suite_of(text: str) -> str:
     """Return the selection for the Hypothesis tests that pytest collects from these arguments."""
     return f"pytest:tests@suite://{text}"

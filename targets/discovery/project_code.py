@@ -13,14 +13,18 @@ from typing import Any, Final
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import (
     Options,
-    option_arguments,
     recognized,
     selections_of,
     short_form,
     suite_of,
 )
 from fuzzfarm.targets.discovery.patterns import names_in, parse
-from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
+from fuzzfarm.targets.discovery.project_functions import (
+    TABLE,
+    as_settings,
+    entries_in,
+    option_arguments,
+)
 from fuzzfarm.targets.discovery.registry import FRONTENDS, Mistake, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.discovery.server_subjects import APPLICATION

@@ -8,7 +8,6 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.discovery.own_code import option_arguments
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.toolkit.permissions import ISOLATE
@@ -51,6 +50,15 @@ class Entry:
             if is_file or key == "root":
                 table[key] = [str(folder / value) for value in values]
         return table.pop("name")[0], table
+
+
+def option_arguments(options: Mapping[str, list[str]]) -> list[str]:
+    """Return the arguments of `fuzz run` for the options of a function."""
+    words = []
+    for key, values in options.items():
+        for value in values:
+            words += [f"--{key}"] if key == ISOLATE else [f"--{key}", value]
+    return words
 
 
 def as_settings(message: str, keys: Iterable[str], suffix: str = "") -> str:

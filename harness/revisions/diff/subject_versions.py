@@ -75,9 +75,8 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
         raise FarmError(f"{name} names the working tree")
     on_base = from_folders(job, name, ())
     selected = program_builds.with_program(on_base.selected, entry.program)
-    scratch = checkout.folder.parents[1]
-    with revision_builds.entered(today, folder, scratch):
-        built = program_builds.prepare(selected, scratch)
+    with revision_builds.entered(today, folder):
+        built = program_builds.prepare(selected, checkout.folder.parents[1])
     return dataclasses.replace(on_base, selected=built)
 
 

@@ -28,5 +28,5 @@ def variables(checkout: Checkout) -> dict[str, str]:
             pathlib.Path(farm).mkdir()
             pathlib.Path(farm, FARM).symlink_to(pathlib.Path(early_start.ROOT, FARM))
     own = checkout.import_path()
-    found |= revision_builds.variables(project_root(), checkout.project, checkout.folder.parents[1])
+    found |= revision_builds.variables(project_root(), checkout.project)
     return found | {"PYTHONPATH": os.pathsep.join(filter(None, (farm, *own, others)))}

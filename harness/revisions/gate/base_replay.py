@@ -24,6 +24,7 @@ from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, attempts, job_for
 from fuzzfarm.harness.revisions.gate import same_errors, time_limit, widening
+from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support import early_start, signals
@@ -34,10 +35,6 @@ from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 _LOG: Final = "base"
-
-
-class CutShortError(Exception):
-    """A signal or the time limit has ended the examination of the base."""
 
 
 class OnBase(enum.StrEnum):

@@ -23,8 +23,9 @@ from fuzzfarm.harness.revisions.gate import (
     time_limit,
     widening,
 )
-from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, CutShortError, OnBase
+from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, OnBase
 from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
+from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import git, progress
@@ -145,7 +146,7 @@ class GateBase:
         inputs = [repeats.inputs[number] for number in answer.passed()]
         if not inputs:
             return None
-        failing = widening.confirmed(self.home, repeats.job, inputs, self._require_time)
+        failing = widening.confirmed(self.home, repeats.job, inputs, self.deadline_s)
         if failing and widening.has_values(failing[0]):
             values = [stored_meanings.input_of(each.data, each.failure) for each in failing]
             (again,) = self._answers([repeats._replace(inputs=values)])
@@ -232,7 +233,8 @@ class GateBase:
             except FarmError as error:
                 answers[at] = BaseAnswer(OnBase.UNKNOWN, str(error))
         if questions:
-            self._require_time()
+            if reason := time_limit.why_stopped(self.deadline_s):
+                raise CutShortError(reason)
             checkout, positions = checkout_of(code.changes), [*questions]
             if not checkout.project.is_dir():
                 raise FarmError("it lacks the project's folder")
@@ -240,10 +242,6 @@ class GateBase:
             variables = base_environment.variables(checkout)
             for number, answer in base_replay.ask(request, variables, self.deadline_s):
                 answers[positions[number]] = answer
-
-    def _require_time(self) -> None:
-        if reason := time_limit.why_stopped(self.deadline_s):
-            raise CutShortError(reason)
 
     def _was_open(self, name: str) -> bool:
         """Return whether a crash was open before the gate, if only as a regressed one."""

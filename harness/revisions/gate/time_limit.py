@@ -20,6 +20,10 @@ GRACE_S: Final = deadlines.scaled(2.0)
 _POLL_S: Final = 0.05
 
 
+class CutShortError(Exception):
+    """A signal or the time limit has ended the examination of the base."""
+
+
 @contextlib.contextmanager
 def enforced(deadline_s: float) -> Iterator[None]:
     """End the block with `TimeLimitReached` at a monotonic time, whatever it is waiting for."""

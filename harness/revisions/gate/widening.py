@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.harness.crashes.crash import Crash
@@ -13,6 +13,7 @@ from fuzzfarm.harness.jobs import replay_cases, replay_evidence, single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.revisions.gate.time_limit import CutShortError, why_stopped
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import screening
@@ -58,16 +59,16 @@ def passing_on_base(
 
 
 def confirmed(
-    home: Home, job: Job, inputs: Sequence[bytes], require_time: Callable[[], None]
+    home: Home, job: Job, inputs: Sequence[bytes], deadline_s: float
 ) -> list[FailedInput]:
     """Return those of the inputs that fail each time in the working tree, smallest first.
 
-    `require_time` is called around each replay, and raises an error if the gate has to end.
+    Raise CutShortError after a signal, or at the monotonic deadline.
     """
     found = []
     with replay_cases.replaying(home, job, deterministic=True) as replayer:
         for data in sorted(inputs, key=doubts.size):
-            if failed := _failing_each_time(replayer, job, data, require_time):
+            if failed := _failing_each_time(replayer, job, data, deadline_s):
                 found.append(failed)
                 if not has_values(failed):
                     break
@@ -80,12 +81,12 @@ def has_values(failed: FailedInput) -> bool:
 
 
 def _failing_each_time(
-    replayer: Replayer, job: Job, data: bytes, require_time: Callable[[], None]
+    replayer: Replayer, job: Job, data: bytes, deadline_s: float
 ) -> FailedInput | None:
     def attempt() -> Failure | None:
-        require_time()
-        outcome = replayer.attempt(data)
-        require_time()  # the signal may have reached the replay, too
+        outcome = replayer.attempt_unless(data, lambda: why_stopped(deadline_s))
+        if outcome is None:
+            raise CutShortError(why_stopped(deadline_s))
         return outcome.failure
 
     failure = attempt()

@@ -29,7 +29,7 @@ def tree(tmp_path):
 
 def build(tree, command):
     checkout, scratch = tree.with_name("base"), tree.with_name("scratch")
-    with revision_builds.entered(tree, checkout, scratch):
+    with revision_builds.entered(tree, checkout):
         builds.run(in_shell(command, checkout, {}), scratch)
     return checkout
 

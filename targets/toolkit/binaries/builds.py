@@ -35,7 +35,7 @@ from fuzzfarm.targets.support.user_code import corpus_name
 FOLDER: Final = "builds"
 """The folder in the state directory with the logs and locks of builds."""
 WRAPPER: Final = "FUZZ_BUILD_WRAPPER"
-"""Internal variable with the words, as JSON, that come before the command of each build."""
+"""Internal variable with a command as JSON, which gets the state directory and the build."""
 TIMEOUT_S: Final = 3600.0
 """The limit of a build on an ordinary machine. Generated workflows depend on this value."""
 _SCALED_TIMEOUT_S: Final = deadlines.scaled(TIMEOUT_S)
@@ -129,7 +129,7 @@ def run(build: Build, home: pathlib.Path) -> str:
         file.truncate(0)
         file.write(os.fsencode(f"$ {shlex.join(build.command)}\n"))
         try:
-            code = _execute(build, result if build.has_result else file, file)
+            code = _execute(build, home, result if build.has_result else file, file)
         finally:
             output = _masked(file)
         if code != 0:
@@ -164,10 +164,12 @@ def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> 
     return kind(f"the build of {build.name} failed: {first_error(output)}: see its log {log}")
 
 
-def _execute(build: Build, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
+def _execute(build: Build, home: pathlib.Path, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
     """Return the exit code of the command, or None if it timed out."""
     variables = {**os.environ, **build.variables}
-    wrapper = json.loads(variables.pop(WRAPPER, "[]"))
+    wrapper = []
+    if WRAPPER in variables:
+        wrapper = [*json.loads(variables.pop(WRAPPER)), str(home.resolve())]
     try:
         process = subprocess.Popen(
             [*wrapper, *build.command],
