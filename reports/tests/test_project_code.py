@@ -56,12 +56,12 @@ def events(done, kind):
 @pytest.mark.core
 def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     suggested = json.loads(farm.fuzz("suggest", "--write", "--json").stdout)
-    assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse"]
+    assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse --isolated"]
     assert [it["path"] for it in suggested["harnesses"]] == [
         "fuzz/fuzz_old.py",
         "fuzz/fuzz_words.py",
     ]
-    assert pathlib.Path("pyproject.toml").read_text() == f"# mine\n\n{SAVED}"
+    assert pathlib.Path("pyproject.toml").read_text() == f"# mine\n\n{SAVED}isolated = true\n"
     assert "function  fuzz run pairs:parse" in farm.fuzz("list").stdout
 
     done = farm.fuzz("run", "--executions", "300", "--jobs", "1", "--json")
@@ -69,7 +69,7 @@ def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     (refused,) = events(done, "JobRefused")
     assert "a_missing_package" in refused["message"]
     ran = {it["job"].partition("://")[2] for it in events(done, "JobFinished") if it["executions"]}
-    assert ran == {"pairs:parse", "fuzz/fuzz_words.py"}
+    assert ran == {"pairs:parse?isolated=yes", "fuzz/fuzz_words.py"}
 
 
 @pytest.mark.integration

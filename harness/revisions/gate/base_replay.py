@@ -14,6 +14,7 @@ import json
 import pathlib
 import pickle
 import subprocess
+import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -97,7 +98,8 @@ def ask(
 ) -> Iterator[tuple[int, BaseAnswer]]:
     """Yield the number and the answer of each question.
 
-    Raise CutShortError if the process is stopped, because that may have caused any of its answers.
+    Raise CutShortError if the process is stopped. Only answers from before the deadline count then,
+    and none after a signal, which may have caused them.
     """
     file = request.copy.parent.with_name("request")
     file.write_bytes(pickle.dumps(request))
@@ -112,12 +114,12 @@ def ask(
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
     )
-    if not time_limit.wait(process, deadline_s):
-        raise CutShortError(
-            time_limit.why_stopped(deadline_s) or "the replay on the base was killed"
-        )
+    has_finished = time_limit.wait(process, deadline_s)
     for line in answers.read_text("utf-8").split("\n")[:-1]:
-        number, outcome, note, passing = json.loads(line)
+        answered_s, number, outcome, note, passing = json.loads(line)
+        if signals.received() or answered_s >= deadline_s:
+            has_finished = False
+            break
         # The name of the temporary folder would make the output differ each time.
         note = note.partition("; the working directory was ")[0]
         note = note.replace(f"{request.copy}/", "").replace(str(request.copy), "the base")
@@ -125,6 +127,9 @@ def ask(
             number,
             BaseAnswer(OnBase(outcome), note and f"the base cannot be run: {note}", passing),
         )
+    if not has_finished:
+        reason = time_limit.why_stopped(deadline_s) or "the replay on the base was killed"
+        raise CutShortError(reason)
 
 
 def main(arguments: list[str]) -> int:
@@ -137,7 +142,7 @@ def main(arguments: list[str]) -> int:
         base = _Base(request, path.with_name("scratch"))
         for number, found in base.answers(request.questions):
             with path.with_name("answers").open("a", encoding="utf-8") as answers:
-                answers.write(json.dumps([number, *found]) + "\n")
+                answers.write(json.dumps([time.monotonic(), number, *found]) + "\n")
         return 0
 
     return signals.run(answer)

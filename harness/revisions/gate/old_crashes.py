@@ -27,6 +27,7 @@ from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, OnBase
 from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
 from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
+from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import git, progress
 from fuzzfarm.targets.support.errors import FarmError
@@ -76,7 +77,10 @@ class GateBase:
         old, new, reasons, doubts = [], [], {}, []
         unsettled: dict[str, str] = {}
         for crash, answer in zip(crashes, answers, strict=False):
-            if answer.outcome is OnBase.UNASKED:
+            # As for any unknown base, a crash that was not stored earlier counts as new.
+            if answer.outcome is OnBase.UNASKED and (
+                signals.received() or not self._is_brought(crash, OnBase.UNKNOWN)
+            ):
                 unsettled[crash.crash] = answer.reason
             elif answer.outcome is OnBase.SAME:
                 old.append(crash.crash)

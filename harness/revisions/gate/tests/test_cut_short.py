@@ -59,6 +59,15 @@ def widened(tmp_path):
     return farm
 
 
+@pytest.fixture
+def known(tmp_path):
+    """Return the same project, with a state directory that has the old crash."""
+    farm = project(tmp_path, {"pyproject.toml": SETTINGS + FUNCTION, "rows.py": ROWS})
+    assert farm.fuzz("run", "--executions", "100", "--jobs", "1").code == 1
+    edit(farm.project / "rows.py", "len(data) % 2", "len(data) < 9999")
+    return farm
+
+
 def wait_for(is_reached, process):
     deadline_s = time.monotonic() + PATIENCE_S
     while not is_reached():
@@ -100,11 +109,8 @@ def test_an_interrupted_gate_has_no_verdict_and_the_next_one_fails(widened, mome
 
 
 @pytest.mark.core
-def test_an_interrupted_replay_on_the_base_does_not_excuse_a_known_crash(tmp_path):
-    farm = project(tmp_path, {"pyproject.toml": SETTINGS + FUNCTION, "rows.py": ROWS})
-    assert farm.fuzz("run", "--executions", "100", "--jobs", "1").code == 1
-    edit(farm.project / "rows.py", "len(data) % 2", "len(data) < 9999")
-    process = paused_gate(farm, "base", *SHORT, "--json")
+def test_an_interrupted_replay_on_the_base_does_not_excuse_a_known_crash(known):
+    process = paused_gate(known, "base", *SHORT, "--json")
     os.killpg(process.pid, signal.SIGINT)  # as a terminal sends it
     done = finish(process, 0.0)
     end = json.loads(done.stdout.splitlines()[-1])
@@ -112,10 +118,10 @@ def test_an_interrupted_replay_on_the_base_does_not_excuse_a_known_crash(tmp_pat
     assert end["known_crashes"] == end["old_crashes"] == []
 
 
-def test_a_killed_replay_on_the_base_leaves_its_crash_untested(widened):
-    marks = widened.project.parent / "marks"
+def test_a_killed_replay_on_the_base_leaves_a_known_crash_untested(known):
+    marks = known.project.parent / "marks"
     (marks / "base").touch()
-    process = widened.start(*SHORT)
+    process = known.start(*SHORT)
     while process.poll() is None:  # the gate may ask early, and again at its end
         if (marks / "waiting").exists():
             parents = psutil.Process(int((marks / "waiting").read_text())).parents()
@@ -128,13 +134,13 @@ def test_a_killed_replay_on_the_base_leaves_its_crash_untested(widened):
     assert "the base has it too" not in done.stdout
 
 
-def test_the_time_limit_ends_a_replay_on_the_base(widened):
-    (widened.project.parent / "marks/base").touch()
-    done = widened.fuzz(*SHORT, "--minutes", "10s", "--json")
+def test_the_time_limit_ends_a_replay_on_the_base(known):
+    (known.project.parent / "marks/base").touch()
+    done = known.fuzz(*SHORT, "--minutes", "10s", "--json")
     end = json.loads(done.stdout.splitlines()[-1])
-    assert (done.code, end["reason"], end["old_crashes"]) == (3, "late", [])
+    assert (done.code, end["reason"], end["known_crashes"]) == (3, "late", [])
     assert 9 < end["wall_s"] <= done.wall_s
-    assert widened.wait_until_alone(PATIENCE_S) == []
+    assert known.wait_until_alone(PATIENCE_S) == []
 
 
 def test_an_interrupted_survey_leaves_an_error_in_the_junit_file(tmp_path):
