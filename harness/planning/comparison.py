@@ -23,6 +23,8 @@ class FailingCrash(NamedTuple):
     """Whether it is only a possible bug of a package."""
     uses_values: bool = False
     """Whether the base gets the values of a test case, instead of what it makes of the choices."""
+    is_regression: bool = False
+    """Whether the gate has already reported an input of it that passes on the base."""
 
 
 class FailureRepeats(NamedTuple):

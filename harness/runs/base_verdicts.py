@@ -165,4 +165,12 @@ def _failing(findings: Findings, crash: str) -> FailingCrash:
     event = findings.found[crash]
     inputs = findings.inputs_of(crash)
     is_known = not (event.new or event.regressed)
-    return FailingCrash(crash, findings.jobs[crash], inputs, is_known, event.is_optional)
+    is_regression = crash in findings.regressions
+    return FailingCrash(
+        crash,
+        findings.jobs[crash],
+        inputs,
+        is_known,
+        event.is_optional,
+        is_regression=is_regression,
+    )

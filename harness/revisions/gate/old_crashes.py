@@ -261,7 +261,7 @@ def _notices(crashes: Sequence[FailingCrash], reasons: Mapping[str, str]) -> lis
     """Return one line for the crashes of a job that count as new for the same reason."""
     alike: dict[tuple[str, str], list[FailingCrash]] = {}
     for crash in crashes:
-        if reason := reasons.get(crash.crash):
+        if not crash.is_regression and (reason := reasons.get(crash.crash)):
             alike.setdefault((crash.job.name, " ".join(reason.split())), []).append(crash)
     notices = []
     for (_, reason), members in alike.items():
