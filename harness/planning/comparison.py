@@ -23,6 +23,8 @@ class FailingCrash(NamedTuple):
     """Whether it is only a possible bug of a package."""
     uses_values: bool = False
     """Whether the base gets the values of a test case, instead of what it makes of the choices."""
+    is_regression: bool = False
+    """Whether the gate has already reported an input of it that passes on the base."""
 
 
 class FailureRepeats(NamedTuple):
@@ -43,3 +45,5 @@ class Comparison(NamedTuple):
     """The reasons why other crashes were not compared with the base."""
     widened: Mapping[str, FailedInput] = {}
     """An input that passes on the base, for each crash that would otherwise be tolerated."""
+    unsettled: Mapping[str, str] = {}
+    """The crashes whose comparison was cut short, each with the reason."""

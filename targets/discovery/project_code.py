@@ -19,7 +19,12 @@ from fuzzfarm.targets.discovery.own_code import (
     suite_of,
 )
 from fuzzfarm.targets.discovery.patterns import names_in, parse
-from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
+from fuzzfarm.targets.discovery.project_functions import (
+    TABLE,
+    as_settings,
+    entries_in,
+    option_arguments,
+)
 from fuzzfarm.targets.discovery.registry import FRONTENDS, Mistake, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.discovery.server_subjects import APPLICATION
@@ -107,8 +112,7 @@ def own_functions(
             selections = _function(name, kept, given) if given else selections
         except FarmError as error:  # the settings alone are valid, so an option is the cause
             raise type(error)(as_settings(str(error), kept, " in the settings")) from None
-        words = (word for key, values in own.items() for it in values for word in (f"--{key}", it))
-        found.append(Part(name, PartKind.FUNCTION, selections, (name, *words)))
+        found.append(Part(name, PartKind.FUNCTION, selections, (name, *option_arguments(own))))
     return found
 
 

@@ -13,7 +13,6 @@ import importlib
 import json
 import pathlib
 import pickle
-import signal
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -25,21 +24,17 @@ from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, attempts, job_for
-from fuzzfarm.harness.revisions.gate import same_errors, widening
+from fuzzfarm.harness.revisions.gate import same_errors, time_limit, widening
+from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import python_children, running
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
-GRACE_S: Final = deadlines.scaled(5.0)
-"""The time that the process has to end its builds and servers, after it was asked to stop."""
-_POLL_S: Final = 0.05
 _LOG: Final = "base"
 
 
@@ -52,6 +47,9 @@ class OnBase(enum.StrEnum):
     LACKS = "lacks"
     """The base fails in another way, rejects the input, or does not have the code."""
     UNKNOWN = "unknown"
+    """The base cannot run the inputs."""
+    UNASKED = "unasked"
+    """The examination was cut short, and another gate may get an answer."""
 
 
 class BaseAnswer(NamedTuple):
@@ -61,6 +59,12 @@ class BaseAnswer(NamedTuple):
     reason: str = ""
     passing: Sequence[int] = ()
     """For a question about repeats, the numbers of some inputs that pass on the base."""
+
+    def passed(self) -> Sequence[int]:
+        """Return `passing`. Raise CutShortError if the base has had no chance to answer."""
+        if self.outcome is OnBase.UNASKED:
+            raise CutShortError(self.reason)
+        return self.passing
 
 
 class TargetForm(NamedTuple):
@@ -92,7 +96,11 @@ class BaseRequest(NamedTuple):
 def ask(
     request: BaseRequest, variables: Mapping[str, str], deadline_s: float
 ) -> Iterator[tuple[int, BaseAnswer]]:
-    """Yield the number and the answer of each question that is settled before the deadline."""
+    """Yield the number and the answer of each question.
+
+    Raise CutShortError if the process is stopped. Only answers from before the deadline count then,
+    and none after a signal, which may have caused them.
+    """
     file = request.copy.parent.with_name("request")
     file.write_bytes(pickle.dumps(request))
     answers = file.with_name("answers")
@@ -106,15 +114,12 @@ def ask(
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
     )
-    try:
-        while process.poll() is None and time.monotonic() < deadline_s:
-            if signals.received():
-                break
-            time.sleep(_POLL_S)
-    finally:
-        _end(process)
+    has_finished = time_limit.wait(process, deadline_s)
     for line in answers.read_text("utf-8").split("\n")[:-1]:
-        number, outcome, note, passing = json.loads(line)
+        answered_s, number, outcome, note, passing = json.loads(line)
+        if signals.received() or answered_s >= deadline_s:
+            has_finished = False
+            break
         # The name of the temporary folder would make the output differ each time.
         note = note.partition("; the working directory was ")[0]
         note = note.replace(f"{request.copy}/", "").replace(str(request.copy), "the base")
@@ -122,15 +127,9 @@ def ask(
             number,
             BaseAnswer(OnBase(outcome), note and f"the base cannot be run: {note}", passing),
         )
-
-
-def _end(process: python_children.Child) -> None:
-    process.terminate()
-    try:
-        process.wait(GRACE_S)
-    except subprocess.TimeoutExpired:
-        running.send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
-        process.wait()
+    if not has_finished:
+        reason = time_limit.why_stopped(deadline_s) or "the replay on the base was killed"
+        raise CutShortError(reason)
 
 
 def main(arguments: list[str]) -> int:
@@ -143,7 +142,7 @@ def main(arguments: list[str]) -> int:
         base = _Base(request, path.with_name("scratch"))
         for number, found in base.answers(request.questions):
             with path.with_name("answers").open("a", encoding="utf-8") as answers:
-                answers.write(json.dumps([number, *found]) + "\n")
+                answers.write(json.dumps([time.monotonic(), number, *found]) + "\n")
         return 0
 
     return signals.run(answer)

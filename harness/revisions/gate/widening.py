@@ -8,10 +8,12 @@ from collections.abc import Iterator, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence, single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.revisions.gate.time_limit import CutShortError, why_stopped
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import screening
@@ -56,12 +58,17 @@ def passing_on_base(
             yield passing
 
 
-def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[FailedInput]:
-    """Return those of the inputs that fail each time in the working tree, smallest first."""
+def confirmed(
+    home: Home, job: Job, inputs: Sequence[bytes], deadline_s: float
+) -> list[FailedInput]:
+    """Return those of the inputs that fail each time in the working tree, smallest first.
+
+    Raise CutShortError after a signal, or at the monotonic deadline.
+    """
     found = []
     with replay_cases.replaying(home, job, deterministic=True) as replayer:
         for data in sorted(inputs, key=doubts.size):
-            if failed := _failing_each_time(replayer, job, data):
+            if failed := _failing_each_time(replayer, job, data, deadline_s):
                 found.append(failed)
                 if not has_values(failed):
                     break
@@ -73,12 +80,20 @@ def has_values(failed: FailedInput) -> bool:
     return bool(failed.failure.case or failed.failure.call)
 
 
-def _failing_each_time(replayer: Replayer, job: Job, data: bytes) -> FailedInput | None:
-    failure = replayer.attempt(data).failure
+def _failing_each_time(
+    replayer: Replayer, job: Job, data: bytes, deadline_s: float
+) -> FailedInput | None:
+    def attempt() -> Failure | None:
+        outcome = replayer.attempt_unless(data, lambda: why_stopped(deadline_s))
+        if outcome is None:
+            raise CutShortError(why_stopped(deadline_s))
+        return outcome.failure
+
+    failure = attempt()
     if failure is None:
         return None
     repeats = (SURE_HANG if failure.kind == "hang" else SURE) - 1
-    is_sure = all(replayer.attempt(data).failure for _ in range(repeats))
+    is_sure = all(attempt() for _ in range(repeats))
     return FailedInput(job, data, failure) if is_sure else None
 
 
