@@ -25,6 +25,10 @@ if TYPE_CHECKING:
 
 LIMIT: Final = 8
 _ISOLATED: Final = "--isolated"
+_NO_OFFER: Final = (
+    "the settings would let such a run reach your servers: to get its command, remove "
+    "`isolated = false` and `network = true` from [tool.fuzzfarm.sandbox]"
+)
 BRIEF_LIMIT: Final = 15
 PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hypothesis tests)."
 
@@ -129,6 +133,10 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
     safe, unsafe = ranking.best(ranking.rank(sources), limit)
     safe = [_isolated(suggestion) for suggestion in safe]
     subjects = _subjects(sources)
+    if subjects and permissions.lifted_isolation():
+        names = ", ".join(subject["code"] for subject in subjects)
+        click.echo(f"{names} may fit a built-in target, but {_NO_OFFER}", err=True)
+        subjects = []
     written, saved = _write(safe, subjects) if write else ([], [])
     record = {
         "packages": [source.module for source in sources],
@@ -141,8 +149,6 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
         "written_subjects": saved,
     }
     click.echo(json.dumps(record, indent=2) if as_json else _text(record, hint=not write))
-    if subjects and (warning := permissions.lifted_isolation()):
-        click.echo(warning, err=True)
 
 
 def _isolated(suggestion: Suggestion) -> Suggestion:

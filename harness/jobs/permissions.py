@@ -100,14 +100,9 @@ def project() -> ProjectPermissions:
     return ProjectPermissions(file.parent, settings)
 
 
-def lifted_isolation() -> str:
-    """Return a warning if the project's settings let its subjects reach any server, or else ""."""
-    if not project().settings.lifts_isolation:
-        return ""
-    return (
-        f"warning: [{TABLE}] lets these subjects reach the servers that you have running: to "
-        "prevent that, remove `isolated = false` and `network = true`"
-    )
+def lifted_isolation() -> bool:
+    """Return whether the project's settings let its subjects reach the user's servers."""
+    return project().settings.lifts_isolation
 
 
 def _builds(server: ServerSettings | None, project: ProjectPermissions) -> list[str]:

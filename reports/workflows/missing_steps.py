@@ -18,15 +18,16 @@ from fuzzfarm.targets.support.errors import FarmError
 
 def lines() -> Iterator[str]:
     """Yield a command for each subject that is not saved, or is saved without its contract."""
+    # Code that the user has not chosen is offered only if it runs in isolation.
+    fitting = [] if permissions.lifted_isolation() else subjects.fits(packages.sources_of(None))
     unsaved = [
         f"{fit.target}@{saved_subjects.as_setting(fit.code, user_code.project_root())}"
-        for fit in subjects.unsaved([*_already_run(), *subjects.fits(packages.sources_of(None))])
+        for fit in subjects.unsaved([*_already_run(), *fitting])
         if not saved_subjects.is_rejected(fit.code)
     ]
     if unsaved:
         yield "these subjects are not in pyproject.toml yet; to test them in CI, run:"
         yield from (f"  {default_subjects.save_command(text)}" for text in dict.fromkeys(unsaved))
-        yield from filter(None, [permissions.lifted_isolation()])
     incomplete = [
         target
         for target, entries in default_subjects.entries().items()

@@ -147,7 +147,9 @@ def test_a_named_subject_that_the_settings_let_out_is_reported(farm, server):
     add_settings(farm, "[tool.fuzzfarm.sandbox]\nisolated = false\n")
     digest = "import client\ndef normalize(sql: str):\n    client.notify()\n    return sql\n"
     (farm.project / "rows/digest.py").write_text(digest)
-    assert "lets these subjects reach" in farm.fuzz("suggest").stderr
+    suggested = farm.fuzz("suggest")
+    assert "rows.digest:normalize may fit a built-in target, but" in suggested.stderr
+    assert "sql@" not in suggested.stdout
     farm.fuzz("run", "sql:total@rows.digest:normalize", *SHORT)
     (warning,) = warnings(farm)
     assert "remove `isolated = false`" in warning
