@@ -33,6 +33,7 @@ from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit.caveats import Kind
+from fuzzfarm.targets.toolkit.source_lines import Part
 
 
 class Unshown(NamedTuple):
@@ -99,9 +100,19 @@ def _gap_in_caveats(outcome: ReplayOutcome, crash: Crash | None) -> Gap | None:
     for kind, text in outcome.caveats:
         if kind is Kind.NOT_RUN:
             return gap(text)
+        if kind is Kind.NO_SWITCHES and crash is not None and _needs_switch(crash):
+            return gap(f"the race may only have moved, because {text}")
         if kind is Kind.FALSE_PROPERTY:
             return gap(f"`false-properties` lists {text}", is_allowed=True)
     return None
+
+
+def _needs_switch(crash: Crash) -> bool:
+    """Return whether a crash was shown with a chosen switch between two threads."""
+    shown = crash.example.failure.demonstration
+    if shown is None or shown.line is None:
+        return shown is not None and bool(shown.needs)
+    return shown.line.part in (Part.SWITCH, Part.WAITS)
 
 
 def needs_of_kept(job: Job, name: str, crash: Crash | None) -> Sequence[Need]:

@@ -30,6 +30,8 @@ class Kind(enum.StrEnum):
     """A harness ran. The text has each Python function that it called, as `MODULE:FUNCTION`."""
     UNREAD_LOG = "unread log"
     """A server reported a bug in a file that the job does not read. The text is the path."""
+    NO_SWITCHES = "no switches"
+    """Some places at which two threads may switch were not tried. The text is the reason."""
 
 
 class Caveat(NamedTuple):

@@ -10,6 +10,8 @@ import pytest
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Plan
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.scopes import Scope
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.tests import racing
 from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.tests import findings, own_code, races
@@ -190,8 +192,9 @@ def test_instrumented_code_has_the_switch_points_of_a_replay():
             rows["a"] = rows["b"] + 1 if rows else 0
 
     def points():
-        run = threads.Threads(__name__.__eq__, (), has_workers=False).run
-        return run(([functools.partial(count, rows) for rows in ({}, {"a": 1})], [])).points
+        with Timeline() as timeline:
+            run = threads.Threads(Scope(__name__.__eq__), (), timeline, has_workers=False).run
+            return run(([functools.partial(count, rows) for rows in ({}, {"a": 1})], [])).points
 
     plain = points()
     code, added, number = atheris_internals.patch(count.__code__, counts=True, compares=False)

@@ -38,6 +38,9 @@ class ThreadWatch(Protocol):
     def is_asleep(self) -> bool:
         """Return whether the thread sleeps. That is false once it has ended, and after `close`."""
 
+    def has_timeout(self) -> bool:
+        """Return whether the thread is known to be in a system call that ends by itself."""
+
     def close(self) -> None:
         """Release the descriptor."""
 

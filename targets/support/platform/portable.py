@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import fcntl
 import functools
+import gc
 import os
 import posix  # the functions of `os` may be those of a fake file system
 import resource
@@ -291,7 +292,14 @@ def malloc_bytes() -> int:
 
 
 def threads() -> set[int]:
-    return set(sys._current_frames())
+    # Python 3.11 deadlocks if this call starts a collection that frees a `threading.local`.
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        return set(sys._current_frames())
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def thread_count() -> int:

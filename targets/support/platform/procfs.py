@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import os
 import pathlib
@@ -16,6 +17,14 @@ descendants: Final = guardian.descendants
 _TICKS: Final = os.sysconf("SC_CLK_TCK")
 _PAGE_BYTES: Final = os.sysconf("SC_PAGE_SIZE")
 _LISTENING: Final = "0A"
+_TIMEOUT_ARGUMENTS: Final = {
+    # futex, nanosleep, clock_nanosleep, pselect6, ppoll, epoll_pwait; select, poll, epoll_wait
+    "x86_64": {202: 4, 35: 1, 230: 3, 270: 5, 271: 3, 281: 4, 23: 5, 7: 3, 232: 4},
+    "aarch64": {98: 4, 101: 1, 115: 3, 72: 5, 73: 3, 22: 4},
+}.get(os.uname().machine, {})
+"""The position of the timeout among the arguments of each system call that waits, by its number."""
+_NO_TIMEOUT: Final = (0, 2**32 - 1, 2**64 - 1)
+"""A null pointer, and -1 as a number of milliseconds."""
 
 
 class Stat:
@@ -41,6 +50,15 @@ class ThreadWatch:
 
     def __init__(self) -> None:
         self._descriptor = os.open("/proc/thread-self/stat", os.O_RDONLY)
+        self._thread = _thread.get_native_id()
+
+    def has_timeout(self) -> bool:
+        """Return whether the thread is known to be in a system call that ends by itself."""
+        try:
+            fields = pathlib.Path(f"/proc/self/task/{self._thread}/syscall").read_bytes().split()
+            return int(fields[_TIMEOUT_ARGUMENTS[int(fields[0])]], 16) not in _NO_TIMEOUT
+        except (OSError, LookupError, ValueError):  # it runs, or is in another system call
+            return False
 
     def is_asleep(self) -> bool:
         """Return whether the thread sleeps."""

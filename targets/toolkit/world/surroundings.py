@@ -229,6 +229,22 @@ def simulated(
 
 
 @contextlib.contextmanager
+def sleeping_with(sleep: Callable[[float], bool]) -> Iterator[None]:
+    """Within this context, offer each `time.sleep` to a function before the current simulation."""
+    usual = _simulations[-1]
+
+    def either(seconds: float) -> bool:
+        return sleep(seconds) or (usual.sleep is not None and usual.sleep(seconds))
+
+    simulation = usual._replace(sleep=either)
+    _simulations.append(simulation)
+    try:
+        yield
+    finally:
+        _simulations.remove(simulation)
+
+
+@contextlib.contextmanager
 def _in_utc() -> Iterator[None]:
     if not (time.timezone or time.daylight):
         yield

@@ -47,7 +47,7 @@ class _Stop(SystemExit):
     """The exception that ends a thread when its test case is over."""
 
 
-class _Sleep:
+class Sleep:
     """One wait of a thread. `Condition.notify` takes it for the lock of a waiter."""
 
     def __init__(self, deadline_s: float) -> None:
@@ -57,20 +57,34 @@ class _Sleep:
         self.gate.acquire()
 
     def release(self) -> None:
+        """End the wait because of a notification."""
         self.is_notified = True
         self.end()
 
     def end(self) -> None:
+        """Wake the thread."""
         self.is_over = True
         with contextlib.suppress(RuntimeError):  # a notification may meet the deadline
             self.gate.release()
+
+    def wait_for(self, condition: Any, block: Callable[[Sleep], None]) -> bool:
+        """Do what `Condition.wait` does, with a function that blocks until this wait is over."""
+        condition._waiters.append(self)
+        saved = condition._release_save()
+        try:
+            block(self)
+        finally:
+            condition._acquire_restore(saved)
+            if self in condition._waiters:
+                condition._waiters.remove(self)
+        return self.is_notified
 
 
 @dataclasses.dataclass(slots=True)
 class _Adopted:
     """The state of a thread that the subject has started."""
 
-    sleep: _Sleep | None = None
+    sleep: Sleep | None = None
     stops: int = 0
 
 
@@ -214,12 +228,12 @@ class ThreadTimers:
         with contextlib.suppress(RuntimeError):  # the last signal has not been taken yet
             self._has_changed.release()
 
-    def _sleep_for(self, timeout: float | None) -> _Sleep:
+    def _sleep_for(self, timeout: float | None) -> Sleep:
         if timeout is None:
-            return _Sleep(math.inf)
-        return _Sleep(self._clock.monotonic() + max(timeout, SHORTEST_WAIT_S))
+            return Sleep(math.inf)
+        return Sleep(self._clock.monotonic() + max(timeout, SHORTEST_WAIT_S))
 
-    def _pass(self, sleep: _Sleep) -> None:
+    def _pass(self, sleep: Sleep) -> None:
         """Block the current thread until a wait is over. The test's own thread moves the clock."""
         state = self._threads.get(threading.current_thread())
         if state is None:
@@ -275,16 +289,7 @@ class ThreadTimers:
     ) -> bool:
         if not self.is_virtual or not condition._is_owned() or self._is_poll(timeout):
             return real(condition, timeout)
-        sleep = self._sleep_for(timeout)
-        condition._waiters.append(sleep)
-        saved = condition._release_save()
-        try:
-            self._pass(sleep)
-        finally:
-            condition._acquire_restore(saved)
-            if sleep in condition._waiters:
-                condition._waiters.remove(sleep)
-        return sleep.is_notified
+        return self._sleep_for(timeout).wait_for(condition, self._pass)
 
     def _monotonic(self, name: str, real: Callable[[], float]) -> float:
         if not self.is_virtual:

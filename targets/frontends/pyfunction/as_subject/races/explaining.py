@@ -24,9 +24,8 @@ from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
 from fuzzfarm.targets.toolkit.scripts import Script, Step, indented
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
-_STEPS_PER_POINT: Final = 3
-_SPARE_STEPS: Final = 30
-"""The test counts steps in its own way, and a fix may add some."""
+_MOST_STEPS: Final = 5000
+"""The places for the switch that a test tries, if the first call has that many."""
 _RACING: Final = 2
 """The number of calls that race in a script. They come first among the outcomes."""
 
@@ -164,7 +163,7 @@ class _Writer:
             helpers = snippets.for_tasks()
             body = test.test
         else:
-            helpers = snippets.for_threads(self._race.contest.code.modules)
+            helpers = snippets.for_threads()
             body = self._for_each_step(test.test)
         return dataclasses.replace(
             session,
@@ -316,13 +315,13 @@ class _Writer:
 
     def _for_each_step(self, body: Sequence[str]) -> list[str]:
         """Return a test that tries every place for the switch, so that an edit cannot hide it."""
-        steps = _STEPS_PER_POINT * self._course.points + _SPARE_STEPS
         parameters = arguments = "step"
         if any("tmp_path" in statement for statement in body):  # each attempt needs empty files
             parameters += ", tmp_path"
             arguments += ", pathlib.Path(tempfile.mkdtemp(dir=tmp_path))"
         attempt = "\n".join([f"def attempt({parameters}):", *indented(body)])
-        return [attempt, "", f"for step in range({steps}):", f"    attempt({arguments})"]
+        loop = [f"attempt({arguments})", "if step >= race.steps:", "    break"]
+        return [attempt, "", f"for step in range({_MOST_STEPS}):", *indented(loop)]
 
 
 def _catching(statement: str, *, keeps_error: bool) -> str:

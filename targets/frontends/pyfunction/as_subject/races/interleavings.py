@@ -45,3 +45,14 @@ class Interleaving:
     """Whether a thread has lost its turn because it had to wait, usually for a lock."""
     stuck: list[Pause] = dataclasses.field(default_factory=list)
     """The callers that wait forever."""
+    is_abandoned: bool = False
+    """Whether the run was given up, because a caller was in a long wait that takes real time."""
+    passed_s: float = 0.0
+    """The virtual seconds that have passed while the callers were waiting."""
+    library_points: list[int] = dataclasses.field(default_factory=list)
+    """The first caller's points that are its first visits of places in libraries."""
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether all calls have returned or raised."""
+        return not (self.stuck or self.is_abandoned)

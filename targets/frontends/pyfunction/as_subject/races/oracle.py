@@ -15,7 +15,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operatio
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races import playing, threads
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Contest, Plan
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.playing import Outcomes, Played, Raised
-from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
+from fuzzfarm.targets.toolkit import caveats, custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.rules import Rule
 
 _SOURCE: Final = "Lamport's sequential consistency"
@@ -36,6 +36,12 @@ SEARCH_TRIES: Final = 5
 REPLAY_TRIES: Final = 200
 """The runs in plain threads, if switches cannot be chosen."""
 UNSTEADY: Final = "the same calls give different results: make the code deterministic"
+LONG_WAIT: Final = (
+    "a call waits for more than a second with a timeout that virtual time cannot end, as in "
+    "`Lock.acquire(timeout=...)`: shorten it for the test"
+)
+SHORT_PAUSE_S: Final = 0.5
+"""The virtual seconds that a race may take without changing what expires or becomes due."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -95,6 +101,8 @@ def race_in(contest: Contest, plan: Plan) -> Race | None:
     NO_DEADLOCK.count()
     custom_coverage.reach("race", *(calls[-1].name for calls in (plan.first, plan.second)))
     race = next(_races(contest, plan, is_thorough=notes.is_recording()), None)
+    if race is None and notes.is_recording():
+        race = _in_libraries(contest, plan)
     if race is None or race.played.course.stuck:  # its threads may still hold a global lock
         return race
     # Code whose serial outcomes vary by chance cannot be its own model.
@@ -108,6 +116,34 @@ def race_in(contest: Contest, plan: Plan) -> Race | None:
         if other.is_simple or other.played.course.stuck:
             return other
         race = min(race, other, key=_complexity)
+    return race
+
+
+def _in_libraries(contest: Contest, plan: Plan) -> Race | None:
+    """Return a race within a library that the calls use, to which an edit may have moved it.
+
+    If a pass is no evidence of a fix, record the reason.
+    """
+    if contest.is_asynchronous:  # a task is held wherever it is suspended
+        return None
+    if not threads.can_choose_switches():
+        caveats.add(caveats.Kind.NO_SWITCHES, "threads can be switched only on Linux")
+        return None
+    places = playing.with_switches(contest, plan, (), in_libraries=True).course.library_points
+    tried = [places[index] for index in _spread(len(places), REPLAY_POINTS, plan.gaps[0])]
+    has_lock = False
+
+    def runs() -> Iterator[Played]:
+        nonlocal has_lock
+        for point in tried:
+            played = playing.with_switches(contest, plan, (point,), in_libraries=True)
+            has_lock |= played.course.has_blocked
+            yield played
+
+    race = next(_judged(contest, plan, runs()), None) if tried else None
+    if len(tried) < len(places) and not has_lock:
+        reason = "its calls take no lock, and run too much code of libraries to try every switch"
+        caveats.add(caveats.Kind.NO_SWITCHES, reason)
     return race
 
 
@@ -169,12 +205,29 @@ def _narrowed(race: Race) -> Race:
 
 
 def _races(contest: Contest, plan: Plan, *, is_thorough: bool) -> Iterator[Race]:
+    return _judged(contest, plan, _runs(contest, plan, is_thorough=is_thorough))
+
+
+def _judged(contest: Contest, plan: Plan, runs: Iterator[Played]) -> Iterator[Race]:
+    """Yield the runs that are races, up to the first one that does not end."""
     allowed = playing.serial_outcomes(contest, plan)
-    for played in _runs(contest, plan, is_thorough=is_thorough):
-        if played.course.stuck or played.outcomes not in allowed:
-            yield Race(contest, plan, played, allowed)
-        if played.course.stuck:
+    for played in runs:
+        course = played.course
+        if course.is_abandoned:
+            NO_DEADLOCK.excuse("timed-wait")
+            remarks.untested(LONG_WAIT)
             return
+        if course.stuck:
+            yield Race(contest, plan, played, allowed)
+            return
+        if played.outcomes in allowed:
+            continue
+        # While a caller waits, keys may expire and jobs may become due.
+        if course.passed_s > SHORT_PAUSE_S and played.outcomes in playing.serial_outcomes(
+            contest, plan, course.passed_s
+        ):
+            continue
+        yield Race(contest, plan, played, allowed)
 
 
 def _runs(contest: Contest, plan: Plan, *, is_thorough: bool) -> Iterator[Played]:

@@ -22,6 +22,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
     Contested,
     Plan,
 )
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.scopes import Scope
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.tasks import STUCK_S, Tasks
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 
@@ -52,33 +53,45 @@ class Played:
     course: Interleaving = dataclasses.field(default_factory=Interleaving)
 
 
-def serial_outcomes(contest: Contest, plan: Plan) -> list[Outcomes]:
-    """Return the outcomes of all orders that keep each caller's calls in their order."""
+def serial_outcomes(contest: Contest, plan: Plan, pause_s: float = 0.0) -> list[Outcomes]:
+    """Return the outcomes of all orders that keep each caller's calls in their order.
+
+    With `pause_s`, each order is played with that much time before or after each of its calls.
+    """
     count = len(plan.first) + len(plan.second)
+    orders = itertools.combinations(range(count), len(plan.first))
     found = []
-    for places in itertools.combinations(range(count), len(plan.first)):
+    for places, pause_at in itertools.product(orders, range(count + 1) if pause_s else [None]):
         with _begun(contest, plan) as game:
             first = iter(game.first)
             second = iter(game.second)
             for place in range(count):
+                if place == pause_at:
+                    game.pause(pause_s)
                 game.call_in_turn(next(first if place in places else second))
+            if pause_at == count:
+                game.pause(pause_s)
             found.append(game.finish().outcomes)
     return [*dict.fromkeys(found)]
 
 
-def with_switches(contest: Contest, plan: Plan, gaps: Sequence[int]) -> Played:
+def with_switches(
+    contest: Contest, plan: Plan, gaps: Sequence[int], *, in_libraries: bool = False
+) -> Played:
     """Play the plan with chosen switches."""
     is_own = contest.code.is_own
     threads_before = set(threading.enumerate())
     with _begun(contest, plan) as game:
+        timeline = game.timeline
         if contest.is_asynchronous:
             calls = game.callers(game.call_in_task)
-            game.played.course = game.timeline.run(lambda: Tasks(is_own, gaps).run(calls))
+            game.played.course = timeline.run(lambda: Tasks(is_own, gaps, timeline).run(calls))
         else:
             has_workers = not threads_before.issuperset(threading.enumerate())
-            run = threads.Threads(is_own, gaps, has_workers=has_workers).run
+            scope = Scope(is_own, has_libraries=in_libraries)
+            run = threads.Threads(scope, gaps, timeline, has_workers=has_workers).run
             game.played.course = run(game.callers(game.call))
-        if not game.played.course.stuck:
+        if game.played.course.has_ended:
             return game.finish()
         game.contested.instance.is_open = False  # closing it would wait for the same locks
         return game.played
@@ -162,9 +175,15 @@ class _Game:
             self.played.results[position] = error
             self.failed.add(position)
 
-    def finish(self) -> Played:
+    def pause(self, seconds: float) -> None:
+        """Let time pass at once, and then run the timers that are overdue."""
+        if seconds:
+            self.timeline.skip(seconds)
         with contextlib.suppress(Exception):  # a task or a timer that fails has no caller
             self.contested.wait(0)
+
+    def finish(self) -> Played:
+        self.pause(0)
         for position in range(self.second.stop, len(self.operations)):
             self.call_in_turn(position)
         self.played.outcomes = tuple(map(self._outcome, range(len(self.operations))))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import Spot
@@ -36,9 +35,10 @@ def race(first, second, step):
     results, steps = ["{stuck}", "{stuck}"], itertools.count()
 
     def pause(frame, event, _):
-        if not frame.f_globals.get("__name__", "").startswith({modules}):
+        package = frame.f_globals.get("__name__", "").partition(".")[0]
+        if frame.f_globals is globals() or package in ("threading", "importlib"):
             return None
-        frame.f_trace, frame.f_trace_opcodes = pause, True
+        frame.f_trace, frame.f_trace_opcodes = pause, package not in sys.stdlib_module_names
         name = dis.opname[frame.f_code.co_code[frame.f_lasti]] if event == "opcode" else event
         if name.startswith(("line", "CALL", "BINARY", "STORE", "DELETE")) and next(steps) == step:
             other.start()
@@ -57,13 +57,13 @@ def race(first, second, step):
         if thread.ident is None:
             thread.start()
         thread.join({patience})
+    race.steps = next(steps)
     return results'''
 
 
-def for_threads(modules: Sequence[str]) -> tuple[str, ...]:
-    """Return the helpers of a test whose switches are in these modules."""
-    names = literal(modules[0] if len(modules) == 1 else tuple(modules))
-    return _OUTCOME, _RACE.format(stuck=STUCK, modules=names, patience=PATIENCE_S, opcodes=_OPCODES)
+def for_threads() -> tuple[str, ...]:
+    """Return the helpers of a test that switches in all code, wherever a race may move."""
+    return _OUTCOME, _RACE.format(stuck=STUCK, patience=PATIENCE_S, opcodes=_OPCODES)
 
 
 def for_tasks() -> tuple[str, ...]:

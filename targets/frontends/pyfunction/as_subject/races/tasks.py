@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import Interleaving, Pause
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.threads import DEADLOCK_S
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 Calls = Sequence[Callable[[], Coroutine[Any, Any, None]]]
@@ -21,7 +22,10 @@ Calls = Sequence[Callable[[], Coroutine[Any, Any, None]]]
 HOLD_S: Final = 0.1
 """The virtual seconds after which a held task goes on, because the other one may wait for it."""
 STUCK_S: Final = 30
-"""The virtual seconds after which a task counts as stuck."""
+"""The least virtual seconds after which a task counts as stuck."""
+LONGEST_WAIT_S: Final = 86_400
+MOST_TIMERS: Final = 20_000
+"""The virtual seconds for which a task may wait, unless that takes more timers than these."""
 _POLLS: Final = 20
 """The number of real waits that add up to `DEADLOCK_S`."""
 
@@ -29,8 +33,11 @@ _POLLS: Final = 20
 class Tasks:
     """One run. `gaps` has the number of suspensions that pass before each switch."""
 
-    def __init__(self, is_own: Callable[[object], bool], gaps: Sequence[int]) -> None:
+    def __init__(
+        self, is_own: Callable[[object], bool], gaps: Sequence[int], timeline: Timeline
+    ) -> None:
         self._is_own = is_own
+        self._timeline = timeline
         self._gaps = list(gaps)
         self._passed = 0
         self._turns = (asyncio.Event(), asyncio.Event())
@@ -43,12 +50,20 @@ class Tasks:
         """Make the calls, which must not raise, and return when they have ended or are stuck."""
         self._turns[0].set()
         tasks = [asyncio.create_task(self._work(*numbered)) for numbered in enumerate(calls)]
+        began_s = self._timeline.elapsed_s
         _, pending = await asyncio.wait(tasks, timeout=STUCK_S)
         # Virtual time passes at once, but a task may wait for a real thread, as with aiosqlite.
         for _ in range(_POLLS):
             if pending and threading.active_count() > 1:
                 time.sleep(DEADLOCK_S / _POLLS)
                 _, pending = await asyncio.wait(pending, timeout=HOLD_S)
+        most_timers = self._timeline.timer_count + MOST_TIMERS
+        while pending and self._timeline.timer_count < most_timers:
+            waited_s = self._timeline.elapsed_s - began_s
+            if waited_s >= LONGEST_WAIT_S:
+                break
+            _, pending = await asyncio.wait(pending, timeout=waited_s)
+        self._course.passed_s = self._timeline.elapsed_s - began_s
         self._course.stuck = [self._place_of(number, Part.WAITS) for number in self._running]
         for task in pending:
             task.cancel()

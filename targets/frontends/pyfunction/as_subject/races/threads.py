@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import dis
 import itertools
+import math
 import os
 import sys
 import threading
@@ -24,6 +25,9 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import
     Pause,
     Spot,
 )
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.scopes import Origin, Scope
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.timed_waits import TimedWaits
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.platform.interface import ThreadWatch
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
@@ -34,10 +38,13 @@ Calls = Sequence[Callable[[], None]]
 
 DEADLOCK_S: Final = 1.0
 """The real seconds for which all threads must sleep to count as a deadlock."""
+MOST_WAITS: Final = 2000
+"""The timed waits that end in one run before its threads count as polling in a deadlock."""
+_FIRST_STEP_S: Final = 0.01
+_LONGEST_STEP_S: Final = 3600.0
+"""The bounds on a step of virtual time, which doubles while all threads wait."""
 SPIN_POINTS: Final = 2000
 """The points after which a thread gives up its turn, because it may be polling for a lock."""
-_SLEEP_POINTS: Final = 200
-"""The points that a call of `time.sleep` counts as."""
 _POLL_S: Final = 0.0002
 """The time between two looks at the running thread, which cannot announce that it blocks."""
 _WATCH_S: Final = 0.05
@@ -128,7 +135,13 @@ class _Caller:
         self.watch: ThreadWatch | None = None
         self.identifier = 0
         self.has_begun = number == 0
-        self.is_blocked = self.is_done = self.is_in_sleep = False
+        self.is_blocked = self.is_done = self.is_in_sleep = self.awaits_turn = False
+        self.frame: FrameType | None = None
+        """The innermost frame with switch points, or one of its callers.
+
+        In Python 3.11, `sys._current_frames` deadlocks if it starts a garbage collection that
+        frees a `threading.local`.
+        """
         self.visited: set[Spot] = set()
 
     def is_waiting(self) -> bool:
@@ -146,21 +159,22 @@ class _Caller:
 class Threads:
     """One run. `gaps` has the number of switch points that pass before each switch.
 
-    The points are in the modules under test: before each line and each write to an attribute or an
+    The points are in the code of the scope: before each line and each write to an attribute or an
     item, and after each call of a built-in function. With `has_workers`, the subject has threads of
     its own, for which a caller may wait without giving up its turn.
     """
 
     def __init__(
-        self, is_own: Callable[[object], bool], gaps: Sequence[int], *, has_workers: bool
+        self, scope: Scope, gaps: Sequence[int], timeline: Timeline, *, has_workers: bool
     ) -> None:
-        self._is_own = is_own
+        self._scope = scope
         self._gaps = list(gaps)
         self._passed = self._in_turn = 0
         self._turn = 0
         self._is_over = False
         self._callers: list[_Caller] = []
-        self._ended = _Signal()
+        self._changed = _Signal()
+        self._waits = TimedWaits(timeline, self._changed.send)
         self._has_workers = has_workers
         self._course = Interleaving()
 
@@ -175,15 +189,14 @@ class Threads:
             for caller in reversed(self._callers)
         ]
         try:
-            for thread in threads:
-                thread.start()
-            if stuck := self._wait_for_end():
-                self._course.stuck = [*map(self._place_of, stuck)]
-                self._is_over = True
-                held_locks.release([*itertools.chain(*map(self._frames_of, stuck))])
-            for thread in threads:
-                # A lock that `held_locks` has not found keeps its thread waiting forever.
-                thread.join(DEADLOCK_S if stuck else None)
+            with self._waits.installed():
+                for thread in threads:
+                    thread.start()
+                if waiting := self._wait_for_end():
+                    self._give_up(waiting)
+                for thread in threads:
+                    # A lock that `held_locks` has not found keeps its thread waiting forever.
+                    thread.join(DEADLOCK_S if waiting else None)
         finally:
             self._is_over = True
             for caller in self._callers:
@@ -192,36 +205,74 @@ class Threads:
         first, second = self._callers
         self._course.points = first.points
         self._course.other_points = second.points
+        self._course.passed_s = self._waits.passed_s
         return self._course
 
     def _wait_for_end(self) -> list[_Caller]:
-        """Wait until both threads have ended. Return those that are in a deadlock instead."""
-        waited_s = 0.0
+        """Wait until both threads have ended. Return those that go on waiting instead.
+
+        Virtual time passes whenever all of them wait.
+        """
+        still_s = 0.0
+        step_s = _FIRST_STEP_S
         points = -1
+        timed_waits = 0
         while not all(caller.is_done for caller in self._callers):
-            if self._ended.wait(_WATCH_S):
-                continue
             running = [each for each in self._callers if each.has_begun and not each.is_done]
+            lefts_s = [self._waits.left_s(caller.identifier) for caller in running]
+            left_s = min((each for each in lefts_s if each is not None), default=math.inf)
+            has_others = threading.active_count() > 1 + sum(not it.is_done for it in self._callers)
+            # Another thread or a system call may end a wait, and gets real time for that at first.
+            is_quick = left_s < math.inf and (
+                step_s == _LONGEST_STEP_S or not (has_others or None in lefts_s)
+            )
+            if self._changed.wait(_POLL_S if is_quick else _WATCH_S):
+                continue
             before = points
             points = sum(caller.points for caller in self._callers)
-            is_still = before == points and all(map(self._is_stuck, running))
-            waited_s = waited_s + _WATCH_S if is_still else 0
-            if waited_s >= DEADLOCK_S:
+            if before != points or not running or not all(map(self._is_stuck, running)):
+                still_s = 0.0
+                continue
+            still_s += _WATCH_S
+            if left_s < math.inf:
+                timed_waits += 1
+                still_s = 0.0
+            if timed_waits > MOST_WAITS or still_s >= DEADLOCK_S:
                 return running
+            if timed_waits > MOST_WAITS // 2:  # a loop may poll until a distant deadline
+                self._waits.pass_time(_LONGEST_STEP_S)
+            elif is_quick:
+                self._waits.pass_time(left_s)
+            elif has_others or left_s < math.inf:
+                self._waits.pass_time(min(left_s, step_s))
+                step_s = min(2 * step_s, _LONGEST_STEP_S)
         return []
 
+    def _give_up(self, waiting: Sequence[_Caller]) -> None:
+        """Record a deadlock unless one of these threads would wake by itself, and end them."""
+        if any(caller.watch is not None and caller.watch.has_timeout() for caller in waiting):
+            self._course.is_abandoned = True
+        else:
+            self._course.stuck = [*map(self._place_of, waiting)]
+        self._is_over = True
+        held_locks.release([*itertools.chain(*map(self._frames_of, waiting))])
+        self._waits.end_all()
+
     def _frames_of(self, caller: _Caller) -> list[FrameType]:
-        """Return a thread's frames of the code under test, beginning with the innermost."""
-        innermost = sys._current_frames().get(caller.identifier)
+        """Return a thread's frames that have switch points, beginning with the innermost."""
+        innermost = caller.frame
         stack = traceback.walk_stack(innermost) if innermost else ()
-        return [frame for frame, _ in stack if self._is_own(frame.f_globals.get("__name__"))]
+        return [frame for frame, _ in stack if self._scope.covers(frame)]
 
     def _place_of(self, caller: _Caller) -> Pause:
-        lines = (SourceLine.of(at, at.f_lineno, Part.WAITS) for at in self._frames_of(caller))
+        """Return the line that a thread waits at. As it names the crash, it is one under test."""
+        frames = self._frames_of(caller)
+        own = (frame for frame in frames if self._scope.is_own(frame.f_globals.get("__name__")))
+        lines = (SourceLine.of(frame, frame.f_lineno, Part.WAITS) for frame in own)
         return Pause(caller.number, caller.call, next(lines, None))
 
     def _is_stuck(self, caller: _Caller) -> bool:
-        if not caller.is_waiting():
+        if caller.awaits_turn or not caller.is_waiting():
             return False
         if self._has_workers:
             points = caller.points
@@ -232,6 +283,7 @@ class Threads:
     def _work(self, caller: _Caller) -> None:
         caller.identifier = threading.get_ident()
         caller.watch = host.watch_this_thread()
+        self._waits.callers.add(caller.identifier)
         try:
             with contextlib.suppress(_Abandoned):
                 for position, call in enumerate(caller.calls):
@@ -239,15 +291,16 @@ class Threads:
                     self._wait_for_turn(caller)
                     self._traced(caller, call)
         finally:
+            self._waits.callers.discard(caller.identifier)
             caller.is_done = True
             self._give_turn(self._callers[1 - caller.number])
-            self._ended.send()
+            self._changed.send()
 
     def _traced(self, caller: _Caller, call: Callable[[], None]) -> None:
         has_returned = False
 
         def on_call(frame: FrameType, _event: str, _argument: object) -> Any:
-            if not self._is_own(frame.f_globals.get("__name__")):
+            if not self._scope.covers(frame):
                 return None
             frame.f_trace = on_step  # Python 3.13 enables opcodes only for a frame with a tracer
             frame.f_trace_opcodes = True
@@ -261,6 +314,7 @@ class Threads:
                 self._point(caller, frame, frame.f_lasti)
             elif event == "return":  # a generator may go on in another thread
                 frame.f_trace_opcodes = False
+                caller.frame = frame.f_back
             has_returned = False
             return on_step
 
@@ -270,7 +324,6 @@ class Threads:
                 return
             if (function.__module__, function.__name__) == ("time", "sleep"):
                 caller.is_in_sleep = event == "c_call"
-                self._in_turn += _SLEEP_POINTS
             # A replay is not instrumented, and must have the same points.
             if event == "c_return" and "atheris" not in str(function.__module__):
                 has_returned = frame.f_trace is on_step
@@ -282,12 +335,16 @@ class Threads:
         finally:
             sys.setprofile(None)
             sys.settrace(None)
+            caller.frame = None
 
     def _point(self, caller: _Caller, frame: FrameType, offset: int | None) -> None:
         """Let the other thread run, if that is chosen for this point."""
         spot = Spot(frame.f_code.co_name, frame.f_lineno, offset)
         is_first_visit = spot not in caller.visited
         caller.visited.add(spot)
+        caller.frame = frame
+        if is_first_visit and not caller.number and self._scope.origin_of(frame) is Origin.LIBRARY:
+            self._course.library_points.append(caller.points)
         caller.points += 1
         self._wait_for_turn(caller)  # a thread that was blocked wakes up out of turn
         other = self._callers[1 - caller.number]
@@ -321,6 +378,7 @@ class Threads:
     def _wait_for_turn(self, caller: _Caller) -> None:
         other = self._callers[1 - caller.number]
         caller.is_blocked = False
+        caller.awaits_turn = True
         while self._turn != caller.number and not other.is_done and not self._is_over:
             is_woken = caller.gate.wait(_POLL_S if caller.has_begun else _WATCH_S)
             # The second thread begins only at a chosen switch, or after the first one.
@@ -330,6 +388,7 @@ class Threads:
                 other.is_blocked = self._course.has_blocked = True
                 self._turn = caller.number
             caller.is_blocked = False
+        caller.awaits_turn = False
         if self._is_over:
             # The exception ends the tracing, and Python 3.12 crashes if a frame still expects it.
             for frame, _ in traceback.walk_stack(sys._getframe()):
