@@ -20,6 +20,7 @@ from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.logs import WorkerLog
 from fuzzfarm.harness.jobs.pipe import Pipe
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
+from fuzzfarm.harness.workers.protocol import pauses
 from fuzzfarm.harness.workers.protocol.messages import (
     Begun,
     Limits,
@@ -136,6 +137,7 @@ class Worker:
         self._spec = spec
         path = self.folder / "spec.json"
         spec.write(path)
+        pauses.write(self.folder, 0.0)
         self._log = WorkerLog(self.folder)
         with contextlib.ExitStack() as undo, contextlib.ExitStack() as of_child:
             for pipe in (self._messages, self._stats):
@@ -153,6 +155,7 @@ class Worker:
         self.heard_s = time.monotonic()
         """The time of the child's last message, moved forward by the time it was paused since."""
         self._paused_s = self.heard_s
+        self._total_paused_s = 0.0
         self._usage = own_time.Usage(self.pid)
         """The counters of the executing process at its last message, or at the first nudge."""
         self._nudged_s: float | None = None
@@ -166,6 +169,11 @@ class Worker:
     def pid(self) -> int:
         """The process ID, which is also the ID of its process group."""
         return self._process.pid
+
+    @property
+    def timeout_s(self) -> float:
+        """The time limit of one input that the child has reported, or 0."""
+        return self._limits.timeout_s
 
     @property
     def fds(self) -> tuple[int, int]:
@@ -227,7 +235,7 @@ class Worker:
 
     def resume(self) -> None:
         """Resume the process group after `pause`."""
-        self._send_group(signal.SIGCONT)
+        self._end_pause()
         self.paused = False
         # A pause neither extends nor resets the time without a message, so that a hang is detected
         # across many short time slices.
@@ -239,6 +247,12 @@ class Worker:
     def ask_to_stop(self) -> None:
         """Send SIGTERM to the process group, and resume it if it is paused."""
         self._send_group(signal.SIGTERM)
+        self._end_pause()
+
+    def _end_pause(self) -> None:
+        if self.paused:
+            self._total_paused_s += time.monotonic() - self._paused_s
+            pauses.write(self.folder, self._total_paused_s)
         self._send_group(signal.SIGCONT)
 
     def wait(self, timeout_s: float) -> bool:

@@ -36,6 +36,7 @@ class Executions:
         """The scenario that is running, if the check is a suite."""
         self._channel = channel
         self._loaded = loaded
+        self._folder = spec.folder
         self._leaks = context.leaks
         size_bytes = loaded.check.max_size_bytes
         self._recent = recent_inputs(MAX_RECENT_BYTES // size_bytes)
@@ -55,7 +56,7 @@ class Executions:
     def begin(self) -> None:
         """Start the watchdog, apply the memory limit, and report that the worker is ready."""
         self._watch.start()
-        stopwatch.start()
+        stopwatch.start(self._folder)
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()

@@ -85,7 +85,6 @@ def _in_child() -> None:
     try:
         if not module.startswith("fuzzfarm.") or module.startswith("fuzzfarm.targets."):
             _detach()
-            _forking.mask.discard(signal.SIGCONT)  # the worker's stopwatch has blocked it
             if not module.startswith(_NEVER_RETURN):
                 _end_at_caller(caller)
     finally:

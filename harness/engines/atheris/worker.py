@@ -155,7 +155,7 @@ class AtherisWorker:
         """Switch on the limits and the monitors, and report that executions begin."""
         self._counters.begin()
         self._watch.start()
-        stopwatch.start()
+        stopwatch.start(self._spec.folder)
         self._channel.send_ready()
         limits.limit_memory(self._loaded.check.memory_mib)
         if self._leaks is not None:

@@ -150,7 +150,7 @@ class ChoicesWorker:
         search = self._search
         shelf = self._shelf
         self._watch.start()
-        stopwatch.start()
+        stopwatch.start(self._spec.folder)
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()

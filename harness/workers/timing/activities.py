@@ -5,11 +5,10 @@ from __future__ import annotations
 import collections
 import contextlib
 import enum
-import signal
 from collections.abc import Iterator
-from time import process_time
 from typing import Final
 
+from fuzzfarm.harness.workers.protocol import pauses
 from fuzzfarm.harness.workers.timing.clock import now_s
 
 
@@ -35,13 +34,14 @@ class Stopwatch:
         self._spent_s = collections.defaultdict[str, float](float)
         self._activity = Activity.SEARCH
         self._read_s = now_s()
-        self._read_cpu_s = process_time()
+        self._pauses = pauses.Reader()
 
-    def start(self) -> None:
-        """Count from now on. Time belongs to the search unless `doing` names another activity."""
-        # A blocked SIGCONT still resumes the process, and then stays pending. A handler would
-        # interrupt the subject's system calls.
-        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT])
+    def start(self, folder: str) -> None:
+        """Count from now on, in the worker that has this folder.
+
+        Time belongs to the search unless `doing` names another activity.
+        """
+        self._pauses.open(folder)
         self._update()
         self._spent_s.clear()
 
@@ -69,15 +69,8 @@ class Stopwatch:
 
     def _update(self) -> None:
         before_s = self._read_s
-        before_cpu_s = self._read_cpu_s
-        self._read_s = now_s()
-        self._read_cpu_s = process_time()
-        passed_s = self._read_s - before_s
-        if signal.SIGCONT in signal.sigpending():
-            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGCONT])
-            signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT])
-            passed_s = self._read_cpu_s - before_cpu_s
-        self._spent_s[self._activity.value] += max(passed_s, 0.0)
+        self._read_s = now_s() - self._pauses.total_s()
+        self._spent_s[self._activity.value] += max(self._read_s - before_s, 0.0)
 
 
 stopwatch: Final = Stopwatch()

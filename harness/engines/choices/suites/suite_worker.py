@@ -172,7 +172,7 @@ class SuiteEngine:
         signal.signal(signal.SIGTERM, self._stop)
         gc.set_threshold(*GC_THRESHOLDS)
         self._watch.start()
-        stopwatch.start()
+        stopwatch.start(self._spec.folder)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
         objections.report_left_out(self._suite, self._channel)

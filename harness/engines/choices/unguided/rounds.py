@@ -88,7 +88,7 @@ class WorkerState:
         hypothesis_setup.pass_over_own_modules()
         cases.has_usual_format()  # this runs a test, which must not happen inside another
         self._watch.start()
-        stopwatch.start()
+        stopwatch.start(self.spec.folder)
         limits.limit_memory(self.loaded.check.memory_mib)
         self.channel.send_ready()
 
