@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -36,6 +37,8 @@ class Effort(NamedTuple):
 
     executions: int = fix_search.EXECUTIONS
     reason: str = ""
+    end_s: float = math.inf
+    """The monotonic time at which searches are cut short, because the run's budget ends."""
 
 
 USUAL_EFFORT: Final = Effort()
@@ -83,7 +86,7 @@ def check(home: Home, job: Job, unshown: Sequence[Unshown], effort: Effort) -> l
     for each in candidates:
         each.obstacle = effort.reason or fix_search.obstacle(job, each.crash)
     if searchable := [each for each in candidates if not each.obstacle]:
-        _search(home, job, searchable, effort.executions)
+        _search(home, job, searchable, effort)
     for each in checks:
         each.crash = _stored(home, job, each)
     return checks
@@ -152,8 +155,9 @@ def _replay(
             found.gap = found.gap or gap
 
 
-def _search(home: Home, job: Job, checks: Sequence[FixCheck], executions: int) -> None:
-    result = fix_search.search(home, job, [each.crash for each in checks], executions)
+def _search(home: Home, job: Job, checks: Sequence[FixCheck], effort: Effort) -> None:
+    wanted = [each.crash for each in checks]
+    result = fix_search.search(home, job, wanted, effort.executions, effort.end_s)
     for each in checks:
         each.failed, each.searched = result.found.get(each.crash.id), result.executions
         if not result.executions:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import pathlib
 import select
 import time
@@ -30,6 +31,7 @@ from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol import messages
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -39,6 +41,8 @@ SERVER_COST: Final = 20
 """The number of executions that a request to a server or an application counts as."""
 LIMIT_S: Final = 30.0
 """The time after which a slow search ends early. A wait for a CPU does not count."""
+LEAST_S: Final = deadlines.scaled(1.0)
+"""The time that a search gets even if the budget of its run is used up."""
 MOST_CRASHES: Final = 5
 """The number of crashes beyond which a search for all of them gets no longer."""
 MOST_GUESSES: Final = 10
@@ -73,8 +77,13 @@ def obstacle(job: Job, crash: Crash) -> str:
     return ""
 
 
-def search(home: Home, job: Job, crashes: Sequence[Crash], executions: int) -> FixSearchResult:
-    """Fuzz from the inputs of the crashes, with this many executions for each."""
+def search(
+    home: Home, job: Job, crashes: Sequence[Crash], executions: int, end_s: float = math.inf
+) -> FixSearchResult:
+    """Fuzz from the inputs of the crashes, with this many executions for each.
+
+    The search ends early at the monotonic time `end_s`.
+    """
     (job,) = planning.with_recordings([dataclasses.replace(job, focus="", comparison="")], str)
     cost = job.engine.capabilities.execution_cost
     if job.server_names or job.selected.subject.is_application:
@@ -97,7 +106,7 @@ def search(home: Home, job: Job, crashes: Sequence[Crash], executions: int) -> F
             replay_cases.replaying(home, job) as replayer,
         ):
             limit_s = LIMIT_S * max(executions / EXECUTIONS, 1)
-            return _Search(home, crashes, replayer).run(slots, limit_s)
+            return _Search(home, crashes, replayer).run(slots, limit_s, end_s)
 
 
 def _write_seeds(folder: pathlib.Path, job: Job, crashes: Sequence[Crash]) -> pathlib.Path:
@@ -124,7 +133,7 @@ class _Search:
         self._guessed: set[str] = set()
         self._result = FixSearchResult()
 
-    def run(self, slots: Slots, limit_s: float) -> FixSearchResult:
+    def run(self, slots: Slots, limit_s: float, end_s: float) -> FixSearchResult:
         (running,) = slots.jobs
         began_s = time.monotonic()
         while self._wanted and slots.has_work() and not signals.received():
@@ -136,7 +145,8 @@ class _Search:
             waited_s = (running.start_s or running.waited_s) + sum(
                 running.totals.starved_s.values()
             )
-            if time.monotonic() - began_s - waited_s > limit_s:
+            searched_s = time.monotonic() - began_s - waited_s
+            if searched_s > (limit_s if time.monotonic() < end_s else LEAST_S):
                 break
         if running.worker is not None:  # fixtures and servers may have to clean up
             running.worker.ask_to_stop()

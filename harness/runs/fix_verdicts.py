@@ -20,9 +20,8 @@ from fuzzfarm.targets.support.errors import FarmError
 ON_NODE = Effort(0, "a node does not search for one crash, as `triage verify` does")
 
 
-def settled(findings: Findings, *, is_node: bool) -> Iterator[tuple[Job, Event]]:
+def settled(findings: Findings, effort: Effort) -> Iterator[tuple[Job, Event]]:
     """Yield the verdict on each crash that waits for one. This blocks during a search."""
-    effort = ON_NODE if is_node else fix_check.USUAL_EFFORT
     for job, unshown in findings.earlier.stored.take_unshown():
         try:
             yield from ((job, event) for event in _of_job(findings, job, unshown, effort))

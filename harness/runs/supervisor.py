@@ -48,10 +48,12 @@ from fuzzfarm.harness.runs.failure_intake import FailureIntake
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.plateau import Plateaus
+from fuzzfarm.harness.runs.reserves import Reserves
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.runs.stalls import StallWatch
 from fuzzfarm.harness.runs.steering import Steering
 from fuzzfarm.harness.runs.time_sharing import TimeSharing
 from fuzzfarm.harness.runs.widened_crashes import WidenedCrashes
@@ -61,6 +63,7 @@ from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.harness.workers.protocol.corpus_index import SPENT
 from fuzzfarm.harness.workers.protocol.messages import Begun, Measured, Message, Ready
 from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support.errors import MissingError
 
 LAST_S = 1.0
 """The grace period after the deadline in which a starting job may reach its first execution."""
@@ -113,6 +116,8 @@ class Supervisor:
         self._fallback = InstrumentationFallback(
             slots, self._trials, self._findings, self._omissions
         )
+        self._stalls = StallWatch()
+        self._reserves = Reserves(slots, self._findings, options)
         self._is_working = True
         self._reported_s: dict[int, float] = {}
 
@@ -221,7 +226,8 @@ class Supervisor:
     def _left_s(self) -> float:
         """Return the seconds until the workers have to stop."""
         # Reserve time for reproduction only while crashes are waiting for it.
-        return self._slots.left_s(overtime.RESERVE_S if self._trials.pending else 0.0)
+        replays_s = overtime.RESERVE_S if self._trials.pending else 0.0
+        return self._slots.left_s(replays_s) - self._reserves.total_s()
 
     def _is_out_of_time(self) -> bool:
         """Return whether the budget is over, and no starting job is worth waiting for."""
@@ -261,6 +267,7 @@ class Supervisor:
         refused_before = running.refused is not None
         had_run_examples = running.totals.has_run_examples
         for message in running.receive():
+            self._stalls.receive(running, message)
             yield from self._handle_message(running, message)
         if running.totals.has_run_examples and not had_run_examples:
             self._findings.earlier.recurrences.take_back(running.job)
@@ -274,9 +281,18 @@ class Supervisor:
             running.fork_again()
         if self._mode.must_finish:
             self._intake.end_if_stalled(running)
+        if cause := self._stalls.cause(running):
+            self._end_stalled(index, running, cause)
         if running.refused is not None and not refused_before:
             for event in self._fallback.refuse(running):
                 yield self._envelope(event, running.job)
+
+    def _end_stalled(self, index: int, running: RunningJob, cause: str) -> None:
+        """Give a job up. A clean process replays its input, in case the subject hangs on it."""
+        self._slots.turns.end(index, running.discovered)
+        self._intake.unjudged.hand_over(running, was_stopped=True)
+        running.finish()
+        running.refused = (cause, MissingError.exit_code)
 
     def _handle_message(self, running: RunningJob, message: Message) -> Iterator[Envelope]:
         match message:
@@ -340,7 +356,8 @@ class Supervisor:
         return self._slots.left_s()
 
     def _settle_fixes(self) -> Iterator[Envelope]:
-        return self._envelopes(fix_verdicts.settled(self._findings, is_node=self._mode.is_steered))
+        effort = fix_verdicts.ON_NODE if self._mode.is_steered else self._reserves.fix_effort()
+        return self._envelopes(fix_verdicts.settled(self._findings, effort))
 
     def _report_progress(self) -> Iterator[Envelope]:
         now_s = time.monotonic()

@@ -28,6 +28,7 @@ from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Measured, Progress
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit.binaries.companions import SEARCH_FLAGS
 
 FOLLOW_S: Final = 0.1
@@ -307,6 +308,8 @@ class _Worker:
     def _while_waiting(self) -> None:
         if self._is_stopping:
             raise _Stopped
+        for listener in waits.listeners:  # the child that measures inputs has its own deadline
+            listener()
         self._report_if_due()
 
     def _report_if_due(self) -> None:

@@ -120,6 +120,10 @@ class StoredCrashes:
                     return recheck.crash.example
         return None
 
+    def jobs_with_unshown(self) -> set[str]:
+        """Return the names of the jobs with a crash that its examples no longer show."""
+        return {job.name for job, _ in self._unshown.values()}
+
     def take_unshown(self) -> list[tuple[Job, list[Unshown]]]:
         """Return and forget the crashes of each job that their examples no longer show."""
         of_job: dict[str, tuple[Job, list[Unshown]]] = {}
