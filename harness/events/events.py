@@ -56,6 +56,8 @@ class RunStarted(NamedTuple):
     """Whether the jobs divide `executions` among themselves, as in a gate without that option."""
     prepared_s: float | None = None
     """The time from the start of the command to that of the budget, if it is known."""
+    saving_s: float = 0.0
+    """The most time that `--save` takes after a budget in seconds."""
 
 
 class NodeJoined(NamedTuple):

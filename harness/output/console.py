@@ -124,6 +124,8 @@ class Console:
             is_limited = started.executions is not None or self._end_s is not None
             plateau = f"until each finds nothing new for {duration(started.plateau_s)}"
             how_long = f"{how_long} or {plateau}" if is_limited else plateau
+        if started.saving_s:
+            how_long += f" and up to {started.saving_s:.0f} s for --save"
         jobs = counted(len(started.jobs), "job")
         python = f", {started.python}" if started.python else ""
         self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}{python}")

@@ -81,6 +81,8 @@ class Options:
     """The part of `budget_s` that the jobs leave for the work after them."""
     saves: bool = False
     """Whether the contracts of the user's subjects are written to the project's settings."""
+    saving_s: float = 0.0
+    """The most time that this takes in addition to a budget in seconds."""
     mode: Mode = FUZZING
     checks_fix: bool = False
     """Whether `seeds` are the witnesses of crashes, and replace the seeds of the jobs."""

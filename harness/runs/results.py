@@ -37,6 +37,7 @@ def run_started(options: Options, jobs: Sequence[Job]) -> RunStarted:
         fail_on=options.fail_on,
         shares_executions=options.sharing is not None,
         prepared_s=options.prepared_s and round(options.prepared_s, 3),
+        saving_s=options.saving_s,
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -20,11 +21,13 @@ from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.contracts import rehearsal, saving, surveys
+from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 
@@ -43,13 +46,23 @@ SAVING_S: Final = deadlines.scaled(20.0)
 """The effort for a subject with `--save`, where a wrong verdict would cause false alarms. The
 guided run that confirms the trials takes at most that time, too.
 """
+STARTS_S: Final = deadlines.scaled(5.0)
+"""The time that is announced for starting the processes of `--save` for one subject."""
+LATE_S: Final = deadlines.scaled(1.5)
+LATE_SHARE: Final = 0.1
+"""The seconds or the share of the announced time by which the surveys may end late."""
 
 
 def attached(plan: Plan) -> Plan:
-    """Return the plan with the surveys at its end, whose time is taken from its budget."""
+    """Return the plan with the surveys at its end, whose time is taken from its budget.
+
+    The time for `--save` is announced in addition.
+    """
     review = _Review(plan)
     return plan._replace(
-        options=dataclasses.replace(plan.options, reserved_s=review.reserved_s),
+        options=dataclasses.replace(
+            plan.options, reserved_s=review.reserved_s, saving_s=review.saving_s
+        ),
         review=lambda run: review.reviewed(plan.review(run)),
         conclude=lambda results: (*plan.conclude(results), *review.unsaved),
     )
@@ -62,9 +75,14 @@ class _Review:
         self._plan = plan
         self._subjects = surveys.by_subject(plan.jobs)
         self.unsaved: list[Item] = []
-        self.reserved_s = 0.0
-        if plan.options.budget_s < ENDLESS_S and not plan.options.saves:
-            budget_s = plan.options.budget_s
+        self.reserved_s = self.saving_s = 0.0
+        self._untested: set[str | None] = set()
+        self._passed: dict[str | None, int] = {}
+        self._starts_s: dict[str | None, float] = {}
+        budget_s = plan.options.budget_s
+        if budget_s < ENDLESS_S and plan.options.saves:
+            self.saving_s = len(self._subjects) * (SAVING_S + min(budget_s, SAVING_S) + STARTS_S)
+        elif budget_s < ENDLESS_S:
             # A very short run ends late rather than give up more of its search.
             self.reserved_s = min(
                 self._time_s(budget_s) * len(self._subjects), 2 * SHARE * budget_s
@@ -72,30 +90,44 @@ class _Review:
 
     def reviewed(self, run: Iterable[Envelope]) -> Iterator[Envelope]:
         """Yield the events of the run, with those of the surveys before the last one."""
-        ready = set()
-        untested = set()
-        passed: dict[str | None, int] = {}
         for envelope in run:
             event = envelope.event
             if isinstance(event, events.JobReady):
-                ready.add(envelope.job)
+                self._starts_s[envelope.job] = event.start_s
             elif isinstance(event, events.JobNotTested):
-                untested.add(envelope.job)
+                self._untested.add(envelope.job)
             elif isinstance(event, events.JobFinished) and not event.crashes:
-                passed[envelope.job] = event.executions - event.blocked_executions
+                self._passed[envelope.job] = event.executions - event.blocked_executions
             if not isinstance(event, RunFinished):
                 yield envelope
                 continue
             began_s = time.monotonic()
-            for jobs in self._subjects:
-                names = {job.name for job in jobs}
-                if names & ready:
-                    request = self._request(event, is_tested=not names <= untested)
-                    by_check = {job.selected.check_name: passed.get(job.name, 0) for job in jobs}
-                    for found in self._survey(jobs, request._replace(passed=by_check)):
-                        yield envelope._replace(job=jobs[0].name, event=found)
+            error = None
+            try:
+                for job, found in self._surveys(event):
+                    yield envelope._replace(job=job.name, event=found)
+            except Exception as raised:  # the summary with the run's crashes must come first
+                reason, error = cause_of(raised, self._plan.home.run(self._plan.options.run))
+                event = event._replace(reason=reason.stored(error))
             wall_s = round(event.wall_s + time.monotonic() - began_s, 3)
             yield envelope._replace(event=event._replace(wall_s=wall_s))
+            if error is not None:
+                raise error
+
+    def _surveys(self, end: RunFinished) -> Iterator[tuple[Job, Event]]:
+        """Survey each subject that has run, in an equal share of the time that is left."""
+        end_s = math.inf
+        if self._plan.options.budget_s < ENDLESS_S:
+            announced_s = self._plan.options.budget_s + self.saving_s
+            late_s = max(LATE_S, LATE_SHARE * announced_s)
+            end_s = time.monotonic() - end.wall_s + announced_s + late_s
+        ready = [jobs for jobs in self._subjects if any(job.name in self._starts_s for job in jobs)]
+        for number, jobs in enumerate(ready):
+            is_tested = any(job.name not in self._untested for job in jobs)
+            by_check = {job.selected.check_name: self._passed.get(job.name, 0) for job in jobs}
+            request = self._request(end, is_tested=is_tested)._replace(passed=by_check)
+            share_s = (end_s - time.monotonic()) / (len(ready) - number)
+            yield from ((jobs[0], event) for event in self._survey(jobs, request, share_s))
 
     def _request(self, end: RunFinished, *, is_tested: bool) -> SurveyRequest:
         options = self._plan.options
@@ -113,15 +145,29 @@ class _Review:
         """Return the time for one subject in a run of this length."""
         return min(max(SHARE * run_s / len(self._subjects), LEAST_S), MOST_S)
 
-    def _survey(self, jobs: Sequence[Job], request: SurveyRequest) -> Iterator[Event]:
+    def _survey(
+        self, jobs: Sequence[Job], request: SurveyRequest, share_s: float
+    ) -> Iterator[Event]:
         home = self._plan.home
         first = jobs[0]
+        saves = self._plan.options.saves
         request = surveys.completed(request, jobs, home)
+        start_s = min(self._starts_s.get(job.name, math.inf) for job in jobs)
+        # With `--save`, a last survey has to import the subject once more.
+        end_s = time.monotonic() + share_s - start_s
+        trials_s = share_s
+        if saves:
+            trials_s *= SAVING_S / (
+                SAVING_S + min(self._plan.options.budget_s, SAVING_S) + STARTS_S
+            )
         with progress.phase("trying the features that are not declared"):
-            answer = surveys.ask(first, request)
-            if answer is not None and answer.final_shape and self._plan.options.saves:
+            answer, is_late = _ask_within(first, request, trials_s, start_s)
+            is_sound = answer is not None and (answer.is_complete or is_late)
+            if answer is not None and is_sound and saves:
                 run = self._rehearsal(jobs)
-                results = rehearsal.confirmed(first, answer.features, run, request.open_crashes)
+                results = rehearsal.confirmed(
+                    first, answer.features, run, request.open_crashes, end_s
+                )
                 answer = answer._replace(features=results)
         if answer is None or answer.is_broken:
             self._note_unsaved(first, "the code does not pass its sample")
@@ -139,15 +185,18 @@ class _Review:
                 for result in answer.features
             ]
         )
-        for path in paths:
-            history_files.set_learned(path, _learned(answer, earlier, code))
         event = surveys.event_for(first, answer, earlier.features)
-        if request.cases and not answer.final_shape:
-            yield events.Noticed("some features were not tried, because the code hangs or crashes")
+        if request.cases and not answer.is_complete:
+            cause = "the time was used up" if is_late else "the code hangs or crashes"
+            yield events.Noticed(f"some features were not tried, because {cause}")
         if not request.cases or signals.received():
             self._note_unsaved(first, "the run was stopped, or has not tested the code")
-        elif self._plan.options.saves:
-            event = self._saved(first, answer, event)
+        elif saves:
+            # After a hang or a crash, no guided run has confirmed the features that were tried.
+            held = features.held(answer.features) if is_sound else []
+            answer, event = self._saved(first, held, answer, event)
+        for path in paths:
+            history_files.set_learned(path, _learned(answer, earlier, code))
         yield event
 
     def _rehearsal(self, jobs: Sequence[Job]) -> RunRequest:
@@ -166,20 +215,46 @@ class _Review:
             seeds=tuple(folder for folder in (*corpora, *options.seeds) if folder.is_dir()),
         )
 
-    def _saved(self, job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
-        if not answer.final_shape:  # no guided run has confirmed the features that were tried
-            answer = answer._replace(features=(), final_shape=event.shape)
+    def _saved(
+        self, job: Job, held: Sequence[str], answer: SurveyAnswer, event: ContractChecked
+    ) -> tuple[SurveyAnswer, ContractChecked]:
+        """Save these features, with the shape and the traits that the code has with just them."""
+        final = surveys.ask(job, SurveyRequest(0, 0.0, declarations=held)) if held else answer
+        if final is None or final.is_broken:
+            held, final = (), answer
         try:
-            return saving.save(job, answer, event)
+            event = saving.save(job, held, Contract.from_record(final.contract), event)
         except FarmError as error:
             self._note_unsaved(job, str(error))
-            return event
+            return answer, event
+        return answer._replace(contract=final.contract), event
 
     def _note_unsaved(self, job: Job, reason: str) -> None:
         if self._plan.options.saves:
             name = f"--save for {job.selected.found.name}@{job.selected.subject_name}"
             detail = f"nothing was saved, because {reason}"
             self.unsaved.append(not_tested(Owed.JOB, name, detail, FarmError.exit_code))
+
+
+def _ask_within(
+    job: Job, request: SurveyRequest, limit_s: float, start_s: float
+) -> tuple[SurveyAnswer | None, bool]:
+    """Return the answer of a survey, and whether the time limit has cut its trials short.
+
+    The shape and the traits are learned even without time, because later runs need them.
+    """
+    if limit_s == math.inf or not request.cases:
+        return surveys.ask(job, request), False
+    end_s = time.monotonic() + limit_s
+    if limit_s > start_s:
+        # Each trial runs a few cases even if its time is up, so they need a margin.
+        seconds = min(request.seconds, (1 - LATE_SHARE) * (limit_s - start_s))
+        limit_s = min(limit_s, seconds + surveys.GRACE_S)
+        answer = surveys.ask(job, request._replace(seconds=seconds), limit_s)
+        is_late = time.monotonic() >= end_s
+        if answer is not None or not is_late:
+            return answer, is_late
+    return surveys.ask(job, request._replace(cases=0)), True
 
 
 def _latest(before: FeatureResult | None, now: FeatureResult, *, is_changed: bool) -> FeatureResult:

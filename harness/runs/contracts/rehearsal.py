@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import math
+import time
 from collections.abc import Collection, Sequence
 from typing import Final
 
@@ -20,7 +22,7 @@ from fuzzfarm.harness.runs import api
 from fuzzfarm.harness.runs.contracts.surveys import key_of
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support import deadlines, user_code
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
@@ -28,19 +30,36 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 
 MOST_ROUNDS: Final = 2
 """The number of runs. A second one is needed because one crash ID can hide two features."""
+LEAST_S: Final = 1.0
+CONFIRMING_S: Final = deadlines.scaled(2.0)
+"""The time after a run's budget for its start, and for confirming its last crashes."""
 
 
 def confirmed(
-    job: Job, tried: Sequence[FeatureResult], request: RunRequest, open_crashes: Collection[str]
+    job: Job,
+    tried: Sequence[FeatureResult],
+    request: RunRequest,
+    open_crashes: Collection[str],
+    end_s: float = math.inf,
 ) -> list[FeatureResult]:
-    """Return the results without the features that a run like `request` refutes."""
+    """Return the results without the features that a run like `request` refutes.
+
+    The runs end by the monotonic time `end_s`.
+    """
     results = {result["declaration"]: result for result in tried}
-    for _ in range(MOST_ROUNDS):
+    for number in range(MOST_ROUNDS):
         held = features.held(results.values())
-        if not held or signals.received():
+        left_s = end_s - time.monotonic() - CONFIRMING_S
+        if not held or signals.received() or (number and left_s < LEAST_S):
             break
-        run = dataclasses.replace(request, selections=(_selection(job, held),))
-        for failure in _failures(run):
+        seconds = max(min(request.seconds or math.inf, left_s), LEAST_S)
+        run = dataclasses.replace(request, selections=(_selection(job, held),), seconds=seconds)
+        failures = _failures(run, max(end_s, time.monotonic() + seconds) + CONFIRMING_S)
+        if failures is None:
+            for line in held:
+                detail = "the time ended before a guided run could confirm it"
+                results[line] = {**results[line], "verdict": Holding.UNDECIDED, "detail": detail}
+        for failure in failures or ():
             needs = failure.judgement.needs if failure.judgement else ()
             if line := features.last_needed(held, needs):
                 verdict = Holding.DIFFERS
@@ -62,13 +81,15 @@ def _selection(job: Job, held: Sequence[str]) -> str:
     return f"{job.selected.found.name}@{user_code.with_options(name, options)}"
 
 
-def _failures(request: RunRequest) -> list[Failure]:
-    """Return the failures of a run in a state directory of its own."""
+def _failures(request: RunRequest, end_s: float) -> list[Failure] | None:
+    """Return the failures of a run in a state directory of its own, or None if it is too late."""
     with temporary_folder("fuzzfarm-rehearsal-") as folder:
         with api.run(dataclasses.replace(request, home=str(folder))) as run:
             for _ in run:
                 if signals.received():
                     break
+                if time.monotonic() > end_s:
+                    return None
         crashes = store.crashes(Home(folder))
         return [crash.example.failure for crash in crashes if isinstance(crash, Crash)]
 

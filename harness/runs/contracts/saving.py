@@ -3,32 +3,34 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 
 from fuzzfarm.harness.events.events import ContractChecked
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
 from fuzzfarm.targets.discovery import saved_subjects
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.toolkit import features
-from fuzzfarm.targets.toolkit.contracts import method_names
+from fuzzfarm.targets.toolkit.contracts import Contract, method_names
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 
-def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
-    """Save a subject with the options of its selection, and return the event with the result."""
+def save(job: Job, held: Sequence[str], shown: Contract, event: ContractChecked) -> ContractChecked:
+    """Save a subject with the options of its selection, and return the event with the result.
+
+    `shown` has the shape and the traits that the subject has with the features in `held`.
+    """
     selected = job.selected
     contract = job.contract
     settings = FunctionSettings.of_subject(selected.subject)
-    held = features.held(answer.features)
     lists = {
-        "provides": sorted((*event.provides, *event.lost)),
+        "provides": sorted({*(shown.provides - shown.lost), *event.lost}),
         "lacks": sorted(contract.lacks),
         "allow": list(settings.allow),
         "only-allow": list(settings.only_allow),
     }
     assert selected.subject.described is not None, "the user's code is always described"
     values = {
-        "shape": answer.final_shape,
+        "shape": shown.shape,
         "methods": method_names(selected.subject.described.settings) or None,
         **{key: words for key, words in lists.items() if words},
         **features.extended(contract.features, held),

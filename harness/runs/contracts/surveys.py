@@ -11,6 +11,7 @@ from fuzzfarm.harness.events.events import ContractChecked
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import input_files, single_task
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
@@ -62,17 +63,27 @@ def key_of(failure: Failure) -> str:
     return failure.about or error_class
 
 
-def ask(job: Job, request: SurveyRequest) -> SurveyAnswer | None:
-    """Return the answer so far, or None if the subject cannot be loaded, which its jobs report."""
+def ask(job: Job, request: SurveyRequest, limit_s: float | None = None) -> SurveyAnswer | None:
+    """Return the answer so far, or None if the subject cannot be loaded, which its jobs report.
+
+    The process is ended after `limit_s`. Raise InternalError for a bug in fuzzfarm.
+    """
+    if limit_s is None:
+        limit_s = request.seconds + GRACE_S
     with temporary_folder("fuzzfarm-survey-") as scratch:
         file = scratch / "request.json"
         file.write_text(json.dumps(request), "utf-8")
         try:
-            single_task.run(job, [_PROGRAM], [file], scratch, request.seconds + GRACE_S)
+            single_task.run(job, [_PROGRAM], [file], scratch, limit_s)
             record = answers.read(scratch)
         except FarmError:
             return None
-    return None if record is None else SurveyAnswer(**record)
+    if record is None:
+        return None
+    answer = SurveyAnswer(**record)
+    if answer.internal_error:
+        raise InternalError(answer.internal_error)
+    return answer
 
 
 def event_for(job: Job, answer: SurveyAnswer, earlier: Sequence[FeatureResult]) -> ContractChecked:

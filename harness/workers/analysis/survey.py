@@ -12,8 +12,10 @@ import json
 import os
 import pathlib
 import signal
+import traceback
 from collections.abc import Iterator
 
+from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.analysis import time_limit
 from fuzzfarm.harness.workers.analysis.subject_results import SubjectResults
@@ -23,6 +25,7 @@ from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
 from fuzzfarm.targets.frontends.pyfunction.as_subject.broken_sample import BrokenSubject
 from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts, resource
@@ -44,6 +47,10 @@ def main(arguments: list[str]) -> int:
                 answers.write(pathlib.Path(spec.folder), answer._asdict())
     except FarmError as error:
         answers.write(pathlib.Path(spec.folder), error)
+    except Exception as error:  # the answer so far stands after a failure of the subject, too
+        if is_accident_of_ours(error):
+            broken = SurveyAnswer({}, is_broken=False, internal_error=traceback.format_exc())
+            answers.write(pathlib.Path(spec.folder), broken._asdict())
     os.killpg(os.getpid(), signal.SIGKILL)  # the subject's threads and processes must end too
     return 0
 
@@ -52,6 +59,8 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
     loaded = load_job(spec, instrumented=False)
     startup.loaded()
     is_broken = isinstance(loaded.adapter, BrokenSubject)
+    if request.declarations and not is_broken:
+        _feature_trials(spec, loaded, request).adapted(*request.declarations)
     answer = SurveyAnswer(contracts.learned().to_record(), is_broken)
     yield answer
     if is_broken or not (request.cases or request.is_compared or request.counts_work):
@@ -63,7 +72,6 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
     # Measuring the growth of work takes seconds, which a gate spends only on a declared feature.
     resource.every = resource.NEVER if resource.deterministic else 1
     trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
-    pool = [bytes.fromhex(text) for text in request.pool]
     examined = SubjectResults(spec, loaded, trials, request)
     if request.counts_work:
         answer = answer._replace(work=examined.work())
@@ -73,23 +81,35 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
         yield answer
     if not request.cases:
         return
-    target = importlib.import_module(spec.package).TARGET
-    trying = FeatureTrials(
-        target, loaded.subject, pool, request.open_crashes, time_limit.for_one_case, request.passed
-    )
+    trying = _feature_trials(spec, loaded, request)
     for _ in trying.run(_trials_of(loaded, trials), Effort(request.cases, request.seconds)):
         answer = answer._replace(features=[*trying.results.values()])
         if not request.is_compared:  # the results make an answer too long to write each time
             yield answer
-    trying.adapted()
-    yield answer._replace(final_shape=contracts.learned().shape)
+    yield answer._replace(is_complete=True)
+
+
+def _feature_trials(spec: Spec, loaded: Loaded, request: SurveyRequest) -> FeatureTrials:
+    return FeatureTrials(
+        importlib.import_module(spec.package).TARGET,
+        loaded.subject,
+        [bytes.fromhex(text) for text in request.pool],
+        request.open_crashes,
+        time_limit.for_one_case,
+        request.passed,
+        is_check_error=lambda error: check_error(error, loaded.own) is not None,
+    )
 
 
 def _trials_of(loaded: Loaded, trials: Trials) -> list[Trial]:
     found: list[Trial] = []
     # Measuring a limit calls the code, which may crash or be slow. The trials before it remain.
-    with contextlib.suppress(Exception, time_limit.TooLongError), time_limit.for_one_case():
-        for trial in trials.features(loaded.adapter):
-            if trial.key not in loaded.subject.without_checks:
-                found.append(trial)
+    with contextlib.suppress(time_limit.TooLongError), time_limit.for_one_case():
+        try:
+            for trial in trials.features(loaded.adapter):
+                if trial.key not in loaded.subject.without_checks:
+                    found.append(trial)
+        except Exception as error:  # only our own bugs are raised again
+            if is_accident_of_ours(error):
+                raise
     return found

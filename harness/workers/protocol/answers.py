@@ -16,7 +16,9 @@ def write(folder: pathlib.Path, result: Mapping[str, object] | FarmError) -> Non
     """Write the result or the error. The code under test may print anything, so it is a file."""
     if isinstance(result, FarmError):
         result = {"refused": str(result), "exit_code": result.exit_code}
-    (folder / _FILE).write_text(json.dumps(result), encoding="utf-8")
+    draft = folder / f"{_FILE}.new"  # the child may be killed while it replaces an answer
+    draft.write_text(json.dumps(result), encoding="utf-8")
+    draft.replace(folder / _FILE)
 
 
 def read(folder: pathlib.Path) -> dict[str, Any] | None:

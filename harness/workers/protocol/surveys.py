@@ -48,6 +48,8 @@ class SurveyRequest(NamedTuple):
     """The file with the changed statements to trace."""
     passed: Mapping[str, int] = {}
     """The executions of each check that has had no crash in this run."""
+    declarations: Sequence[str] = ()
+    """Further features with which to learn the shape and the traits, as zones need aware times."""
 
 
 class SurveyAnswer(NamedTuple):
@@ -62,5 +64,7 @@ class SurveyAnswer(NamedTuple):
     work: Mapping[str, int] = {}
     """The function calls in a usual execution of each check of bytes."""
     features: Sequence[FeatureResult] = ()
-    final_shape: str = ""
-    """The shape with the features that hold, as zones need aware times. It is set at the end."""
+    is_complete: bool = False
+    """Whether all features were tried."""
+    internal_error: str = ""
+    """The traceback of a bug in fuzzfarm that has ended the survey."""

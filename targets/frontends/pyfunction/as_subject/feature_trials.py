@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import time
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import trial_cases
@@ -38,6 +38,10 @@ ENOUGH_PLANS: Final = 30
 _UNREPORTED: Final = "its cases have a failure that the run has not found; run it for longer"
 
 
+class _OwnBug(BaseException):
+    """The signal that carries a bug of a check past Hypothesis, which would catch an exception."""
+
+
 class Effort(NamedTuple):
     """The cases for each trial, and the time for all. Whichever ends first stops a trial."""
 
@@ -58,6 +62,8 @@ class FeatureTrials:
     limit: TimeLimit
     passed: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """The executions of each check that has had no crash in the run."""
+    is_check_error: Callable[[Exception], bool] = lambda _error: False
+    """Returns whether a check is certainly to blame for an exception, although it made calls."""
     results: dict[str, FeatureResult] = dataclasses.field(default_factory=dict)
     """The result so far for each declaration."""
 
@@ -130,6 +136,12 @@ class FeatureTrials:
             if case.error is None:
                 if features.name_in(line) in case.use.judged:
                     judged += 1
+            elif self.is_check_error(case.error):
+                raise _OwnBug from case.error
+            elif trial_cases.is_accident_of_ours(case.error):
+                if not case.calls:
+                    raise _OwnBug from case.error
+                crashes += 1  # it is no evidence against the feature
             elif self._refutes(line, case, judged + 1):
                 return False
             else:
@@ -147,7 +159,10 @@ class FeatureTrials:
                 self._settle(line, Holding.UNDECIDED, judged, "too few cases have tested it")
             return False
 
-        self._run_cases(trial, checks, subject, receive)
+        try:
+            self._run_cases(trial, checks, subject, receive)
+        except _OwnBug as signal:
+            raise RuntimeError(f"a check has a bug in the trial of {line}") from signal.__cause__
 
     def _run_cases(
         self, trial: Trial, checks: Sequence[Check], subject: object, receive: trial_cases.Receive
