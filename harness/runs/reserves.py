@@ -7,17 +7,21 @@ from typing import Final
 
 from fuzzfarm.harness.planning.options import ENDLESS_S, Options
 from fuzzfarm.harness.runs import fix_check, fix_search
+from fuzzfarm.harness.runs.confirmation import overtime
 from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.slots import Slots
 
 MOST_SHARE: Final = 0.25
-"""The share of the budget that each of the two reserves may take."""
+"""The share of the budget that each reserve may take."""
+URGENT_S: Final = 3.0
+"""The time for replays that decide the result of the run."""
 USUAL_START_S: Final = 1.0
 """The time for a subject's import that `Options.reserved_s` already includes."""
 
 
 class Reserves:
-    """The time for the checks of fixes, and for the surveys of subjects that are slow to import."""
+    """The time for the last replays, the checks of fixes, and the imports of slow subjects."""
 
     def __init__(self, slots: Slots, findings: Findings, options: Options) -> None:
         self._slots = slots
@@ -26,8 +30,14 @@ class Reserves:
         mode = options.mode
         self._is_timed = options.budget_s < ENDLESS_S and not (mode.must_finish or mode.is_steered)
 
-    def total_s(self) -> float:
-        """Return the seconds by which the jobs have to stop earlier."""
+    def replays_s(self, trials: Trials) -> float:
+        """Return the seconds for replays, which are reserved only while some are waiting."""
+        if self._is_timed and trials.urgent:
+            return max(min(URGENT_S, MOST_SHARE * self._options.budget_s), overtime.RESERVE_S)
+        return overtime.RESERVE_S if trials.pending else 0.0
+
+    def later_s(self) -> float:
+        """Return the seconds for the work after those replays."""
         if not self._is_timed:
             return 0.0
         jobs = self._findings.earlier.stored.jobs_with_unshown()

@@ -21,6 +21,8 @@ MARGIN_S = deadlines.scaled(30.0)
 LOOK_S: Final = 1.0
 LONGEST_LOOK_S: Final = 3.0
 """The most time that one look counts for. After a longer one, the run itself was held up."""
+_STUDIES: Final = (Activity.CONFIRMING, Activity.SHRINKING, Activity.TRACING)
+"""The work on a failure. Like a start, it has deadlines of its own, and counts no executions."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -31,8 +33,8 @@ class _Watch:
     executions: int = 0
     starved_s: float = 0.0
     stalled_s: float = 0.0
-    searched_s: float = 0.0
-    is_searching: bool = True
+    studied_s: float = 0.0
+    is_studying: bool = False
 
 
 class StallWatch:
@@ -54,10 +56,10 @@ class StallWatch:
             return
         if not isinstance(message, Progress):
             watch.stalled_s = 0.0
-        elif message.activities:
-            searched_s = message.activities.get(Activity.SEARCH, 0.0)
-            watch.is_searching = searched_s != watch.searched_s
-            watch.searched_s = searched_s
+        else:
+            studied_s = sum(message.activities.get(activity, 0.0) for activity in _STUDIES)
+            watch.is_studying = studied_s != watch.studied_s
+            watch.studied_s = studied_s
 
     def cause(self, running: RunningJob) -> str:
         """Return why a job has to be given up, or "" if it may go on."""
@@ -81,7 +83,7 @@ class StallWatch:
         watch.looked_s, watch.executions, watch.starved_s = now_s, executions, starved_s
         timeout_s = max(running.job.selected.check.timeout_s, worker.timeout_s)
         limit_s = 2 * timeout_s + MARGIN_S
-        if not (running.ready and watch.is_searching):  # imports and shrinking have own deadlines
+        if watch.is_studying or not running.ready:
             limit_s += START_LIMIT_S
         if watch.stalled_s < limit_s:
             return ""

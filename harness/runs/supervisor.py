@@ -225,9 +225,8 @@ class Supervisor:
 
     def _left_s(self) -> float:
         """Return the seconds until the workers have to stop."""
-        # Reserve time for reproduction only while crashes are waiting for it.
-        replays_s = overtime.RESERVE_S if self._trials.pending else 0.0
-        return self._slots.left_s(replays_s) - self._reserves.total_s()
+        replays_s = self._reserves.replays_s(self._trials)
+        return self._slots.left_s(replays_s) - self._reserves.later_s()
 
     def _is_out_of_time(self) -> bool:
         """Return whether the budget is over, and no starting job is worth waiting for."""
