@@ -56,7 +56,7 @@ class StallWatch:
             return
         if not isinstance(message, Progress):
             watch.stalled_s = 0.0
-        else:
+        elif message.activities:
             studied_s = sum(message.activities.get(activity, 0.0) for activity in _STUDIES)
             watch.is_studying = studied_s != watch.studied_s
             watch.studied_s = studied_s

@@ -33,6 +33,7 @@ MOST_ROUNDS: Final = 2
 LEAST_S: Final = 1.0
 CONFIRMING_S: Final = deadlines.scaled(2.0)
 """The time after a run's budget for its start, and for confirming its last crashes."""
+_TOO_LATE: Final = "the time ended before a guided run could confirm it"
 
 
 def confirmed(
@@ -56,9 +57,8 @@ def confirmed(
         run = dataclasses.replace(request, selections=(_selection(job, held),), seconds=seconds)
         failures = _failures(run, max(end_s, time.monotonic() + seconds) + CONFIRMING_S)
         if failures is None:
-            for line in held:
-                detail = "the time ended before a guided run could confirm it"
-                results[line] = {**results[line], "verdict": Holding.UNDECIDED, "detail": detail}
+            for each in held:
+                results[each] = {**results[each], "verdict": Holding.UNDECIDED, "detail": _TOO_LATE}
         for failure in failures or ():
             needs = failure.judgement.needs if failure.judgement else ()
             if line := features.last_needed(held, needs):
