@@ -207,7 +207,7 @@ def test_a_rule_that_judges_no_case_does_not_hold(tmp_path):
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
-        ("gossip", {"heals = true": "holds", 'map = "eventual"': "differs"}),
+        ("gossip", {"stalls = true": "holds", 'map = "eventual"': "differs"}),
         (
             "scheduler",
             {'syntax = ["wrapping-ranges"]': "differs", 'syntax = ["open-steps"]': "holds"},
