@@ -192,7 +192,7 @@ class Threads:
             with self._waits.installed():
                 for thread in threads:
                     thread.start()
-                if waiting := self._wait_for_end():
+                if waiting := self._wait_for_end({threading.current_thread(), *threads}):
                     self._give_up(waiting)
                 for thread in threads:
                     # A lock that `held_locks` has not found keeps its thread waiting forever.
@@ -208,7 +208,7 @@ class Threads:
         self._course.passed_s = self._waits.passed_s
         return self._course
 
-    def _wait_for_end(self) -> list[_Caller]:
+    def _wait_for_end(self, own_threads: set[threading.Thread]) -> list[_Caller]:
         """Wait until both threads have ended. Return those that go on waiting instead.
 
         Virtual time passes whenever all of them wait.
@@ -221,7 +221,7 @@ class Threads:
             running = [each for each in self._callers if each.has_begun and not each.is_done]
             lefts_s = [self._waits.left_s(caller.identifier) for caller in running]
             left_s = min((each for each in lefts_s if each is not None), default=math.inf)
-            has_others = threading.active_count() > 1 + sum(not it.is_done for it in self._callers)
+            has_others = not own_threads.issuperset(threading.enumerate())
             # Another thread or a system call may end a wait, and gets real time for that at first.
             is_quick = left_s < math.inf and (
                 step_s == _LONGEST_STEP_S or not (has_others or None in lefts_s)
