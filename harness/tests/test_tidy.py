@@ -33,7 +33,11 @@ MACHINE_WORDS = [
     )
 ]
 # These files hold no tests, but code under test whose sleep the targets must make virtual.
-SLEEPING_SUBJECTS = {"targets/kv/tests/racing.py", "targets/scheduler/tests/timers.py"}
+SLEEPING_SUBJECTS = {
+    "targets/kv/tests/racing.py",
+    "targets/kv/tests/waiting_stores.py",
+    "targets/scheduler/tests/timers.py",
+}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

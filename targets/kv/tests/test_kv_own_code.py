@@ -206,7 +206,7 @@ class Polling(dict):
 
     def poll(self):
         while True:
-            time.sleep(0.01)
+            threading.Event().wait(0.01)
 
 
 class Sized(dict):

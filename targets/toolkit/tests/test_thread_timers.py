@@ -17,7 +17,7 @@ def test_a_thread_that_wakes_another_and_falls_asleep_meanwhile_does_not_hide_it
         @property
         def is_over(self):
             had_ended, self.has_ended = self.has_ended, True
-            child.sleep = thread_timers._Sleep(math.inf)
+            child.sleep = thread_timers.Sleep(math.inf)
             return had_ended
 
     timers._threads = {"parent": thread_timers._Adopted(Interrupted()), "child": child}
@@ -27,6 +27,6 @@ def test_a_thread_that_wakes_another_and_falls_asleep_meanwhile_does_not_hide_it
 
 def test_threads_that_all_wait_are_asleep():
     timers = thread_timers.ThreadTimers(clock=None)
-    timers._threads = {name: thread_timers._Adopted(thread_timers._Sleep(1.0)) for name in "ab"}
+    timers._threads = {name: thread_timers._Adopted(thread_timers.Sleep(1.0)) for name in "ab"}
 
     assert timers._are_asleep()
