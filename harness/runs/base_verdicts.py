@@ -8,6 +8,7 @@ from collections.abc import Collection, Generator, Iterator
 
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.events.events import Event, Evidence, Noticed
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.frames import is_library
 from fuzzfarm.harness.jobs import replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
@@ -148,17 +149,28 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
     """
 
     def location(name: str) -> tuple[object, ...]:
-        failure = findings.failure_of(name)
-        frames = [frame for frame in failure.frames if not is_library(frame)]
-        if failure.kind != "exception" or not frames:
-            return (name,)
-        return failure.type, frames[-1].module, frames[-1].line
+        return location_of(findings.failure_of(name)) or (name,)
 
     added = [name for name in names if findings.jobs[name].name in options.supplementary]
     others = (name for name in names if name not in added and not findings.found[name].is_optional)
     firsts = {location(name): name for name in others}
-    undecided = (name for name in added if name not in (*findings.kept, *findings.regressions))
-    return {name: firsts[location(name)] for name in undecided if location(name) in firsts}
+    twins = {}
+    for name in added:
+        first = firsts.get(location(name))
+        if first is None or name in findings.kept:
+            continue
+        # An old crash must not stand for a regression that has been reported.
+        if first in findings.regressions or name not in findings.regressions:
+            twins[name] = first
+    return twins
+
+
+def location_of(failure: Failure) -> tuple[object, ...]:
+    """Return the type and the line of an exception, which no target changes, or else nothing."""
+    frames = [frame for frame in failure.frames if not is_library(frame)]
+    if failure.kind != "exception" or not frames:
+        return ()
+    return failure.type, frames[-1].module, frames[-1].line
 
 
 def _failing(findings: Findings, crash: str) -> FailingCrash:

@@ -21,6 +21,7 @@ from fuzzfarm.harness.output.crash_description import early_title, has_choices, 
 from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.comparison import FailureRepeats
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.base_verdicts import location_of
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
 from fuzzfarm.harness.runs.failure_intake import Occurrence
@@ -40,6 +41,7 @@ class EarlyRegressions:
         assert options.compare_with_base is not None, "only a gate has a base"
         self._compare = options.compare_with_base
         self._findings = findings
+        self._supplementary = options.supplementary
         self._waiting: dict[tuple[str, str], FailedInput] = {}
         self._asked: set[tuple[str, str]] = set()
         self._since_s = 0.0
@@ -101,6 +103,10 @@ class EarlyRegressions:
 
     def _is_news(self, failed: FailedInput) -> bool:
         """Return whether the crash of a failure is neither reported nor accepted."""
+        location = location_of(failed.failure)
+        reported = (location_of(other.failure) for other in self._regressions.values())
+        if failed.job.name in self._supplementary and location and location in reported:
+            return False  # another job has shown the same failure under its own ID
         crash = failed.as_crash(self._findings.home)
         decided = rulings.read(rulings.place(failed.job.selected.found))
         return crash.id not in self._regressions and acceptance_of(crash, decided) is None
@@ -125,11 +131,13 @@ class EarlyRegressions:
                 cause=cause_of(crash),
             )
             yield event
-        yield Noticed(
-            f"{crash.id} is a regression, so the gate will fail: {crash.title}\n"
-            f"  this passes on the base: {shown_input(crash)}\n"
-            "  the other jobs continue; Ctrl-C ends them, and prints the whole finding"
-        )
+        lines = [
+            f"{crash.id} is a regression, so the gate will fail: {crash.title}",
+            f"  this passes on the base: {shown_input(crash)}",
+        ]
+        if len(self._regressions) == 1:
+            lines.append("  the gate continues; Ctrl-C ends it, and prints the whole finding")
+        yield Noticed("\n".join(lines))
 
     def repeats(self, job: str | None, event: CrashFound) -> bool:
         """Return whether the event of a stored crash adds nothing to its early report."""
