@@ -26,7 +26,10 @@ SERIALIZABLE: Final = Rule(
     needs=("concurrent",),
 )
 NO_DEADLOCK: Final = Rule(
-    "no-deadlock", "Concurrent calls end if each ends by itself.", _SOURCE, needs=("concurrent",)
+    "no-deadlock",
+    "Concurrent calls end if each ends by itself.",
+    "the subject's declaration",
+    needs=("concurrent",),
 )
 SEARCH_POINTS: Final = 12
 """The places of the first switch that one test case tries, which share its serial orders."""
