@@ -33,9 +33,16 @@ from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments
-from fuzzfarm.targets.discovery.own_code import Options, selection_of, short_form, suite_of
+from fuzzfarm.targets.discovery.own_code import (
+    Options,
+    selection_of,
+    short_form,
+    suite_of,
+    with_isolation,
+)
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
 TIMES = "Replay N times, each time in a new process."
 PYTEST = "Replay on the Hypothesis tests that pytest collects from PATH, which may have options."
@@ -188,13 +195,15 @@ def _case(
         crash = crashes.load(store, what)
         if selection:
             selection = selection_of(selection, crash.example.selection, options=options)
-        elif options.keys() - {harness_arguments.OPTION}:
+        elif options.keys() - {harness_arguments.OPTION, ISOLATE}:
             raise FarmError(
                 f"{crash.id} runs with the options that it was found with: name the function or "
                 "harness to give others"
             )
         arguments = options.get(harness_arguments.OPTION, ())
-        return replay_cases.of_crash(crash, registry, selection, arguments)
+        case = replay_cases.of_crash(crash, registry, selection, arguments)
+        (chosen,) = with_isolation([case.selection], options)
+        return dataclasses.replace(case, selection=chosen)
     if selection is None:
         raise _needs_selection(what, "file")
     item = input_files.read(pathlib.Path(what))

@@ -53,7 +53,7 @@ def event_of(
 
 
 def _reached_server(attempt: Attempt) -> Noticed:
-    fix = "add --isolated, or `isolated = true` to its entry"
+    fix = "set `isolated = true` in its entry, or use the option --isolated in runs and replays"
     if attempt.job and not named_in(attempt.job)[0]:  # only the settings let a subject do this
         fix = f"remove `isolated = false` and `network = true` from [{TABLE}]"
     return Noticed(

@@ -137,10 +137,16 @@ def test_a_named_function_reaches_a_server_and_the_run_reports_that_once(farm, s
     (warning,) = warnings(farm)
     address = server.getsockname()
     assert (address if server.family == socket.AF_UNIX else f":{address[1]},") in warning
-    assert "add --isolated" in warning
+    assert "option --isolated" in warning
     assert (done.stdout + done.stderr).count("did not start") == 1
     kinds = [event["event"] for event in farm.events() if event.get("message", warning) == warning]
     assert kinds.index("Noticed") < kinds.index("JobFinished")
+
+
+def test_the_crash_of_a_named_function_can_be_replayed_in_isolation(farm, server):
+    farm.fuzz("run", "rows:parse", *SHORT)
+    done = farm.fuzz("replay", min(farm.crashes), "--isolated")
+    assert "the sandbox blocked an attempt to connect" in done.stdout + done.stderr
 
 
 def test_a_named_subject_that_the_settings_let_out_is_reported(farm, server):
