@@ -35,6 +35,7 @@ FOR_LINUX = {
         *(f"harness/sandbox/{name}.py" for name in ("landlock", "mounts", "rehearsal", "seccomp")),
         "harness/sandbox/libc.py",
     ),
+    "the orphans of a build, which are ended only on Linux": ("harness/sandbox/revision_build.py",),
     "templates, which are enabled only on Linux": (
         "harness/support/early_start.py",
         "targets/support/processes/python_children.py",

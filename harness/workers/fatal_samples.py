@@ -22,6 +22,8 @@ from fuzzfarm.harness.workers import confinement, limits, sanitizer
 from fuzzfarm.harness.workers.protocol import channel
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.support import deadlines
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.platform.interface import Exit
 from fuzzfarm.targets.support.processes import own_time
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import calls
@@ -80,7 +82,8 @@ def _try_in_fork(settings: Mapping[str, Any], take_samples: Callable[[], object]
             _sample_and_exit(take_samples, folder, writing)
         os.close(writing)
         try:
-            marks, has_hung = _follow(pid, reading)
+            with contextlib.closing(host.exit_of(pid)) as exiting:
+                marks, has_hung = _follow(pid, exiting, reading)
         finally:
             os.close(reading)
         code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
@@ -107,7 +110,7 @@ def _sample_and_exit(
         os._exit(0)
 
 
-def _follow(pid: int, marks_fd: int) -> tuple[bytes, bool]:
+def _follow(pid: int, exiting: Exit, marks_fd: int) -> tuple[bytes, bool]:
     """Return the marks of a fork until it ends, and whether it had to be stopped."""
     marks = b""
     usage = own_time.Usage(pid)
@@ -120,7 +123,7 @@ def _follow(pid: int, marks_fd: int) -> tuple[bytes, bool]:
             marks += read
             usage = own_time.Usage(pid)
             since_s = time.monotonic()
-        elif os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT):
+        elif exiting.wait(0):
             break
         elif usage.own_s(time.monotonic() - since_s) > (CALL_S if marks[1:] else FIRST_CALL_S):
             os.kill(pid, signal.SIGABRT)  # this prints its stack

@@ -126,4 +126,5 @@ def test_a_command_imports_the_code_of_its_workers_once(tmp_path):
     assert interpreters(farm.triage, "verify", *farm.crashes) == (0, 2)
     (project / "pairs.py").write_text(f"{source}LIMIT = 1\n")
     gate = ("gate", "--base", "HEAD", "--home", str(tmp_path / "gate"), *briefly)
-    assert interpreters(farm.fuzz, *gate) == (0, 4)
+    # The base is asked about the crash at once, and about its further inputs at the end.
+    assert interpreters(farm.fuzz, *gate) == (0, 6)
