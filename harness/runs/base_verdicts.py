@@ -49,9 +49,10 @@ def compared(
         found[name] = found[name]._replace(new=False, regressed=False, accepted=accepted)
         yield findings.jobs[name], Noticed(f"{name} is known, as the same failure as {first}")
         yield findings.jobs[name], found[name]
-    wider = {
-        name: failed for name, failed in findings.regressions.items() if name in comparison.old
-    }
+    # An old crash must not stand for a regression that has been reported.
+    hidden = {name for name, first in twins.items() if first not in findings.regressions}
+    hidden.update(comparison.old)
+    wider = {name: failed for name, failed in findings.regressions.items() if name in hidden}
     wider |= comparison.widened
     for name, failed in wider.items():
         if twins.get(name) not in (*wider, *comparison.new):
@@ -154,15 +155,8 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
     added = [name for name in names if findings.jobs[name].name in options.supplementary]
     others = (name for name in names if name not in added and not findings.found[name].is_optional)
     firsts = {location(name): name for name in others}
-    twins = {}
-    for name in added:
-        first = firsts.get(location(name))
-        if first is None or name in findings.kept:
-            continue
-        # An old crash must not stand for a regression that has been reported.
-        if first in findings.regressions or name not in findings.regressions:
-            twins[name] = first
-    return twins
+    undecided = (name for name in added if name not in findings.kept)
+    return {name: firsts[location(name)] for name in undecided if location(name) in firsts}
 
 
 def location_of(failure: Failure) -> tuple[object, ...]:
