@@ -86,6 +86,7 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
         answer = answer._replace(features=[*trying.results.values()])
         if not request.is_compared:  # the results make an answer too long to write each time
             yield answer
+    trying.adapted()  # this raises a program's breach of the protocol, which voids the trials
     yield answer._replace(is_complete=True)
 
 
