@@ -9,6 +9,8 @@ import sys
 import tempfile
 from typing import Final
 
+from fuzzfarm.targets.support import foreign_folders
+
 DEPENDENCIES: Final = (".venv", "venv", "node_modules", "vendor")
 """The folders of a project that hold its installed packages."""
 
@@ -36,8 +38,9 @@ def _redirect_links(copy: pathlib.Path, original: pathlib.Path, checkout: pathli
     """Make the links in a copy lead into the checkout wherever they led into the project."""
     root = original.parent
     real = original.resolve()
-    for folder, folders, files in os.walk(copy):
-        for link in (pathlib.Path(folder, name) for name in (*folders, *files)):
+    leave_out_nothing = foreign_folders.Foreign(0)
+    for folder, folders, files in foreign_folders.walk(copy, leave_out_nothing):
+        for link in (folder / name for name in (*folders, *files)):
             if not link.is_symlink():
                 continue
             target = pathlib.Path(
