@@ -137,7 +137,7 @@ def test_a_hang_that_only_the_watchdog_notices_is_a_crash(tmp_path, monkeypatch)
 
 
 @pytest.mark.integration
-@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+@pytest.mark.skipif(sys.platform != "linux", reason="it reads the signal masks from /proc")
 def test_a_program_of_the_fuzzed_code_has_the_usual_blocked_and_ignored_signals(farm):
     command = ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]
     usual = subprocess.run(command, capture_output=True, text=True, check=True).stdout

@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
 
 pytestmark = [
     pytest.mark.integration,
-    pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux"),
+    pytest.mark.skipif(not threads.can_choose_switches(), reason="switches cannot be chosen here"),
 ]
 STORE = """
 import collections, contextlib, threading

@@ -14,7 +14,9 @@ from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
 
-pytestmark = pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux")
+pytestmark = pytest.mark.skipif(
+    not threads.can_choose_switches(), reason="switches cannot be chosen here"
+)
 INCR, DELETE = Operation("incr", ("a", 1)), Operation("delete", ("a",))
 EXPIRING = Plan((Operation("set", ("a", "5", 2)),), (INCR,), (INCR,), gaps=(0,))
 CROSSING = Plan((), (INCR,), (DELETE,), gaps=(0,))
