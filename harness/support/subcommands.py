@@ -25,8 +25,8 @@ python_option = click.option(
 class Verbs(GroupedCommands):
     """A group that loads the subcommand `list` from the module `<package>.list`.
 
-    For a Python keyword such as `import`, the module name ends in `_`. Other packages can add
-    subcommands through entry points.
+    For a Python keyword such as `import`, the module name ends in `_`. A hyphen becomes `_` too.
+    Other packages can add subcommands through entry points.
     """
 
     def __init__(
@@ -62,7 +62,7 @@ class Verbs(GroupedCommands):
         if cmd_name not in self._verbs:
             item = self._offered().get(cmd_name)
             return None if item is None else item.load()
-        name = f"{cmd_name}_" if keyword.iskeyword(cmd_name) else cmd_name
+        name = f"{cmd_name}_" if keyword.iskeyword(cmd_name) else cmd_name.replace("-", "_")
         command: click.Command = importlib.import_module(f"{self._package}.{name}").command
         return command
 

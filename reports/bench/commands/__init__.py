@@ -9,7 +9,7 @@ from fuzzfarm.harness.support.subcommands import Verbs
 VERBS = (
     "keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites",
     "coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire",
-    "distributed", "estimate", "groups", "nights", "size", "subjects",
+    "distributed", "estimate", "groups", "nights", "size", "subjects", "real-bugs",
 )  # fmt: skip
 
 

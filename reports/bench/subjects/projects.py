@@ -74,9 +74,14 @@ class Project:
 
     def commit(self) -> None:
         """Commit all files."""
-        git.output(self.folder, "add", "--all")
-        options = ("--allow-empty", "--no-gpg-sign", "--no-verify", "--message", "base")
-        git.output(self.folder, *_AUTHOR, "commit", *options)
+        commit_all(self.folder)
+
+
+def commit_all(folder: pathlib.Path) -> None:
+    """Commit all files of the repository in a folder."""
+    git.output(folder, "add", "--all")
+    options = ("--allow-empty", "--no-gpg-sign", "--no-verify", "--message", "base")
+    git.output(folder, *_AUTHOR, "commit", *options)
 
 
 def create(package: Package, folder: pathlib.Path, envs: pathlib.Path) -> Project:
