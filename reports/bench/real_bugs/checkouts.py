@@ -59,7 +59,7 @@ class Checkout:
             file = self.folder / edit["file"]
             if edit["old"] not in (text := _text(file)):
                 raise FarmError(f"{edit['file']} lacks {edit['old']!r}: correct the entry's edits")
-            file.write_text(text.replace(edit["old"], edit["new"]), "utf-8")
+            _write(file, text.replace(edit["old"], edit["new"]))
         commit_all(self.folder)
 
     def upgrade(self, older: str, newer: str) -> None:
@@ -76,7 +76,7 @@ class Checkout:
             file = self.folder / bug.into / name
             if (text := undone(_text(buggy / name), _text(file), pattern)) == _text(file):
                 raise FarmError(f"no hunk of {name} matches {pattern!r}: correct `undo`")
-            file.write_text(text, "utf-8")
+            _write(file, text)
 
     def _files(self, version: str) -> set[pathlib.Path]:
         release = self.cache.release(self.entry, version)
@@ -95,8 +95,14 @@ class Checkout:
                 (into / parent / "__init__.py").touch()
 
     def _append(self, name: str, text: str) -> None:
-        (self.folder / name).write_text(f"{_text(self.folder / name)}\n{text}".lstrip(), "utf-8")
+        _write(self.folder / name, f"{_text(self.folder / name)}\n{text}".lstrip())
 
 
 def _text(file: pathlib.Path) -> str:
     return file.read_text("utf-8") if file.exists() else ""
+
+
+def _write(file: pathlib.Path, text: str) -> None:
+    """Keep the file's line endings, or the gate would take every line as changed."""
+    has_crlf = file.exists() and b"\r\n" in file.read_bytes()
+    file.write_text(text, "utf-8", newline="\r\n" if has_crlf else "\n")
