@@ -32,6 +32,7 @@ class Entry:
     project: str = ""
     subject: str = ""
     language: str = ""
+    operation: str = ""
     edits: Sequence[Mapping[str, str]] = ()
     ignore: str = ""
 

@@ -51,7 +51,8 @@ class Checkout:
             self._append("pyproject.toml", f'[tool.fuzzfarm]\nignore = ["{entry.ignore}"]\n')
         git.output(self.folder, "init")
         if entry.language:
-            call(self.folder, self.fuzz, "new", entry.target, "--language", entry.language)
+            new = (self.fuzz, "new", entry.target, "--language", entry.language)
+            call(self.folder, *new, *(("--operation", entry.operation) if entry.operation else ()))
         else:
             line = f"{entry.target} = {entry.subject}"
             self._append("pyproject.toml", f"[tool.fuzzfarm.subjects]\n{line}\n")

@@ -138,7 +138,11 @@ def _metered(
     venv = checkout.cache.environment(checkout.entry)
     variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
     variables["PATH"] = os.pathsep.join((str(venv / "bin"), str(wrappers), os.environ["PATH"]))
-    variables |= {"VIRTUAL_ENV": str(venv), "TZ": "UTC", "COLUMNS": "2000"}  # no line is wrapped
+    variables |= {
+        "VIRTUAL_ENV": str(venv),
+        "TZ": "UTC",
+        "COLUMNS": "2000",
+    }  # not the caller's terminal
     command = driver.Command(
         words, checkout.folder, variables, stop=farm_runs.STOP, reads_stdout=True
     )
