@@ -70,7 +70,9 @@ class Bench:
         record = json.loads(stored.read_bytes())
         if step == "confirm":
             return Result(entry, step, Outcome.CONFIRMED)
-        code, output = record["exit_code"], log.read_text("utf-8", "replace")
+        code = record["exit_code"]
+        # Paths contain the entry's name, which must not match the symptom.
+        output = log.read_text("utf-8", "replace").replace(str(folder), "")
         if not isinstance(entry, Bug):
             outcome = outcomes.of_upgrade(code)
         elif step == "gate":
