@@ -1,0 +1,3 @@
+module github.com/netresearch/go-cron
+
+go 1.25
