@@ -134,7 +134,9 @@ def command(**given: Any) -> int:
             home = stack.enter_context(working_home(known))
             options = _options(arguments, gate.selections, limit_s)
             plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
-            plan = base_contracts.applied(plan, code)
+            plan = base_contracts.applied(
+                plan, code, (arguments.executions or EXECUTIONS) / EXECUTIONS
+            )
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         own_runs = old_gaps.OldGaps(change, plan.jobs, options, deadline_s)
         base = old_crashes.GateBase(

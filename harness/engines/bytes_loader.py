@@ -10,7 +10,7 @@ from typing import cast
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import awaiting, mutator_errors
+from fuzzfarm.targets.toolkit import awaiting, claims, mutator_errors
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
 from fuzzfarm.targets.toolkit.references import load
 
@@ -35,7 +35,18 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
         mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject
     if mutate is not None and mutator_errors.is_ours(loaded.inputs.mutate or ""):
         mutate = mutator_errors.forgiving(mutate)
+    if loaded.subject.of_target:
+        run = _with_claims(run, loaded)
     return dataclasses.replace(loaded, run=run, mutate=mutate)
+
+
+def _with_claims(check: Callable[..., object], loaded: Loaded) -> Callable[..., object]:
+    def run(data: bytes, subject: object) -> object:
+        if data.startswith(claims.START):
+            data, subject = loaded.opened(data)
+        return check(data, subject)
+
+    return run
 
 
 def _must_take_two(run: Callable[..., object], where: str) -> None:

@@ -266,7 +266,13 @@ class ContractChecked(NamedTuple):
     saved: tuple[str, ...] = ()
     """The keys that `--save` has written to the file `saved_in`."""
     other_results: tuple[str, ...] = ()
-    """In a gate, a call for each way in which the results for valid inputs have changed."""
+    """In a gate, some calls whose answers have changed."""
+    compared_inputs: int = 0
+    """In a gate, the number of inputs that both versions have answered."""
+    not_compared: tuple[str, ...] = ()
+    """In a gate, the locations of the subject's changed statements that no such input has run."""
+    is_private: bool = True
+    """Whether the calls may show a security bug, so that public reports leave them out."""
 
 
 class AttemptBlocked(NamedTuple):

@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 
 MOST_DETAIL: Final = 400
-MOST_CALLS: Final = 3
+MOST_CALLS: Final = 5
 MOST_WORDS: Final = 2
 """The number of words of one feature that get a line each."""
 
@@ -34,8 +34,26 @@ def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> 
             )
 
 
+def comparison(contract: ContractChecked) -> Iterator[str]:
+    """Yield the lines about a comparison with the base."""
+    if not (contract.compared_inputs or contract.other_results):
+        return
+    subject = short_form(contract.subject)
+    inputs = counted(contract.compared_inputs, "input")
+    if contract.other_results:
+        yield f"{subject} answers differently, which fails nothing by itself ({inputs} compared):"
+        yield from (f"  {_cut(call)}" for call in contract.other_results[:MOST_CALLS])
+    else:
+        yield f"{subject}: {inputs} compared with the base; no other answer has changed"
+    if places := contract.not_compared:
+        more = f" and {len(places) - MOST_CALLS:,} more" if places[MOST_CALLS:] else ""
+        yield f"  no compared input has reached {', '.join(places[:MOST_CALLS])}{more}"
+
+
 def changes(contract: ContractChecked) -> Iterator[str]:
     """Yield a notice for each change of a subject that was known before."""
+    if contract.other_results or contract.not_compared:
+        yield "\n".join(comparison(contract))
     if not contract.former_shape:
         return
     for label, text in _rows(contract, is_whole=False):
@@ -58,9 +76,6 @@ def _rows(
     if not is_whole:
         results = tuple(result for result in results if result["declaration"] in contract.changed)
     yield from _features(results, folds=folds)
-    if contract.other_results:
-        yield "results", "have changed, which fails nothing by itself; `fuzz diff` shows more"
-        yield from (("", _cut(call)) for call in contract.other_results[:MOST_CALLS])
     if contract.saved_in:
         yield "saved", f"{', '.join(contract.saved) or 'nothing new'} in {contract.saved_in}"
 

@@ -100,6 +100,8 @@ class Options:
         Callable[[Sequence[FailingCrash], Sequence[FailureRepeats]], Comparison] | None
     ) = None
     """A function that asks the base of a change which crashes count."""
+    regressions: Sequence[tuple[Job, bytes]] = ()
+    """The inputs that a comparison has seen to pass on that base, and to fail now."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
     """The regression inputs that each job has from its earlier names."""
     fail_on: tuple[str, ...] = ("new", "regressed")

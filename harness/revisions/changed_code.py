@@ -61,6 +61,10 @@ class ChangedCode:
         """Return whether any of these files has changed in more than its comments and layout."""
         return any(hunk.file in files for hunk in self.change.hunks)
 
+    def files_of(self, job: str) -> set[pathlib.Path]:
+        """Return the changed files that a job may use."""
+        return {file for choice in self._choices if job in choice.jobs for file in choice.files}
+
     def is_traced(self, file: pathlib.Path) -> bool:
         """Return whether workers can see it when an input executes any change of a file."""
         hunks = [hunk for hunk in self.change.hunks if hunk.file == file]

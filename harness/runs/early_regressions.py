@@ -43,6 +43,7 @@ class EarlyRegressions:
         self._findings = findings
         self._supplementary = options.supplementary
         self._waiting: dict[tuple[str, str], FailedInput] = {}
+        self._compared = [*options.regressions]
         self._asked: set[tuple[str, str]] = set()
         self._since_s = 0.0
         self._spent_s = 0.0
@@ -62,6 +63,11 @@ class EarlyRegressions:
         if not self._waiting:
             self._since_s = time.monotonic()
         self._waiting[key] = min(self._waiting.get(key, failed), failed, key=_order)
+
+    @property
+    def has_compared(self) -> bool:
+        """Whether inputs from the comparison of the versions wait for their replays."""
+        return bool(self._compared)
 
     def is_due(self, working: Collection[str], passed_s: float) -> bool:
         """Return whether to ask the base now. `working` are the jobs that have not ended."""
@@ -86,9 +92,11 @@ class EarlyRegressions:
     def _replayed(self, must_stop: Callable[[], bool]) -> Iterator[FailedInput]:
         """Yield the waiting failures that are news, with the contracts that only a replay gives."""
         waiting = [failed for failed in self._waiting.values() if self._is_news(failed)]
-        for name, job in {failed.job.name: failed.job for failed in waiting}.items():
+        inputs = [*self._compared, *((failed.job, failed.data) for failed in waiting)]
+        self._compared.clear()
+        for name, job in {job.name: job for job, _ in inputs}.items():
             with replay_cases.replaying(self._findings.home, job, deterministic=True) as replayer:
-                for data in (failed.data for failed in waiting if failed.job.name == name):
+                for data in (data for owner, data in inputs if owner.name == name):
                     outcome = replayer.attempt_unless(data, must_stop)
                     if outcome is None:
                         return

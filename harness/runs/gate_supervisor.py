@@ -49,7 +49,9 @@ class GateSupervisor(Supervisor):
         yield from super()._take_verdicts()
         # Once all jobs have ended, the final comparison follows at once.
         has_more = self._slots.has_work() or bool(self._slots.shared and self._slots.shared.reserve)
-        if self._is_working and has_more and not self._stop.requested:
+        if self._early.has_compared and not self._stop.requested:
+            yield from self._report_regressions()
+        elif self._is_working and has_more and not self._stop.requested:
             working = {running.job.name for running in self._jobs if not running.over}
             self._early.note(self._intake.postponed)
             if self._early.is_due(working, self._slots.passed_s()):

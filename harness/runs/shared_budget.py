@@ -146,7 +146,8 @@ class SharedBudget:
         mean_weight = statistics.mean(sibling.selected.check.weight for sibling in siblings)
         # A power of two stays the same if an environment changes the count a little.
         rounded = 1 << round(math.log2(work))
-        return job.selected.check.weight / mean_weight * min(USUAL_WORK / rounded, 1.0)
+        paid = USUAL_WORK * job.usual_engine.capabilities.execution_cost
+        return job.selected.check.weight / mean_weight * min(paid / rounded, 1.0)
 
 
 def _subject_of(job: Job) -> str:

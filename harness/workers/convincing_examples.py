@@ -61,7 +61,7 @@ def assessor(loaded: Loaded, check: str) -> Assess:
         if loaded.explainer is None:
             return None
         try:
-            return assessed(load(loaded.explainer), FailedCase(check, data, loaded.adapter, error))
+            return assessed(load(loaded.explainer), FailedCase(check, *loaded.opened(data), error))
         except Exception:  # the crash counts without it, and its replay prints the error
             return None
 

@@ -24,7 +24,7 @@ from fuzzfarm.harness.workers.protocol.subjects import check_and_subject, target
 from fuzzfarm.targets.support import farm_packages, old_names, user_cache
 from fuzzfarm.targets.support.errors import BrokenCheckError, FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
-from fuzzfarm.targets.toolkit import awaiting, faults, resource
+from fuzzfarm.targets.toolkit import awaiting, claims, contracts, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
@@ -84,6 +84,30 @@ class Loaded:
     """Hypothesis's version with the cause and the fix, if the engine cannot guide it."""
     explainer: str | None = None
     """See `Target.explainer`."""
+    _declaring: dict[tuple[str, ...], Any] = dataclasses.field(default_factory=dict)
+
+    def declaring(self, declarations: tuple[str, ...]) -> Any:
+        """Return the adapter of the user's code with further features. Raise like the adapter."""
+        if not declarations or self.subject.described is None:
+            return self.adapter
+        if declarations not in self._declaring:
+            settings = contracts.with_declarations(self.subject.described.settings, declarations)
+            learned = contracts.learned()
+            try:
+                self._declaring[declarations] = load(self.subject.adapter)(settings)
+            finally:  # the shape and the traits for these features are owed for no other input
+                contracts.announce(learned)
+        return self._declaring[declarations]
+
+    def opened(self, data: bytes) -> tuple[bytes, Any]:
+        """Return the input and the adapter that the check gets. Those of a `Claim` are others."""
+        if not self.subject.of_target:
+            return data, self.adapter
+        data, declarations = claims.decode(data)
+        # A check reports a broken sample with the plain adapter, whatever its input is.
+        with contextlib.suppress(BrokenSampleError):
+            return data, self.declaring(declarations)
+        return data, self.adapter
 
     @property
     def own(self) -> tuple[str, ...]:

@@ -142,7 +142,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         return
     # Showing the calls needs memory, which may be what has run out.
     shown = () if isinstance(error, MemoryError) else made
-    failed = FailedCase(request["check"], data, loaded.adapter, error, shown, attempts.latest())
+    failed = FailedCase(request["check"], *loaded.opened(data), error, shown, attempts.latest())
     judgement = _judgement(loaded, failed, use, undecided)
     # Calls cannot show a failure that needs earlier inputs.
     for message in _reports(loaded, spec, failed, judgement, request["explains"] and not earlier):

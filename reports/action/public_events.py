@@ -116,7 +116,7 @@ def _without_counterexamples(contract: events.ContractChecked) -> events.Contrac
     for result in results:
         if result["verdict"] == Holding.DIFFERS:
             result["detail"] = "a local run shows the counterexample"
-    if contract.other_results:
+    if contract.other_results and contract.is_private:
         contract = contract._replace(other_results=("a local run shows the call",))
     return contract._replace(features=tuple(results))
 

@@ -7,9 +7,10 @@ reports how many bytes it has used. Code that has once had a trait owes it from 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.rules import Rule
 
@@ -96,6 +97,13 @@ class Contract:
     def of(cls, settings: Mapping[str, Any]) -> Contract:
         """Return the contract in the settings of a subject, which is empty for most subjects."""
         return cls.from_record(settings.get(SETTING, {}))
+
+
+def with_declarations(settings: Mapping[str, Any], lines: Iterable[str]) -> dict[str, Any]:
+    """Return the settings of a subject with further features."""
+    contract = Contract.of(settings)
+    declared = features.extended(contract.features, lines)
+    return {**settings, SETTING: dataclasses.replace(contract, features=declared).to_record()}
 
 
 def method_names(settings: Mapping[str, Any]) -> dict[str, str]:

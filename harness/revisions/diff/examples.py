@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import re
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -37,6 +38,8 @@ TITLES: Final = {
     outcomes.FIXED: "{} no longer crashes",
 }
 _IMPORTS: Final = ("import ", "from ")
+_FOLDER_SETUP: Final = ("root = ", "(root / ")
+_WITHOUT_ROOT: Final = re.compile(r"str\((.+?)\)\.replace\(str\(root\), '<root>'\)")
 
 
 def example_of(program: Program, found: Confirmed) -> DiffExample:
@@ -93,8 +96,13 @@ def has_test(example: DiffExample) -> bool:
 
 def one_line(example: DiffExample) -> str:
     """Return the calls of an example with both outcomes, and without the imports."""
-    calls = "; ".join(line.strip() for line in example["code"] if not line.startswith(_IMPORTS))
-    return f"{calls}: {example['after']}, and before: {example['before']}"
+    return f"{calls_in(example['code'])}: {example['after']}, and before: {example['before']}"
+
+
+def calls_in(code: Sequence[str]) -> str:
+    """Return some lines as one, without the imports and the set-up of a folder."""
+    lines = (line.strip() for line in code if not line.startswith((*_IMPORTS, *_FOLDER_SETUP)))
+    return _WITHOUT_ROOT.sub(r"\1", "; ".join(lines))
 
 
 def _is_short(snapshot: Any) -> bool:

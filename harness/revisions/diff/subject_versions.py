@@ -1,4 +1,4 @@
-"""Sends the same inputs to two versions of the user's subject, and finds the calls that differ."""
+"""Makes the job for the base of the user's subject, and writes the calls that differ."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import contextlib
 import dataclasses
 import marshal
 import pathlib
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
@@ -15,8 +15,9 @@ from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
-from fuzzfarm.harness.runs.contracts import surveys
-from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, SurveyRequest
+from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
+from fuzzfarm.harness.revisions.diff.subject_search import Search
+from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, source_of
 from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
 from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
@@ -27,9 +28,14 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts
 from fuzzfarm.targets.toolkit.contracts import Contract
 
-Results = Mapping[str, InputResult]
-MOST_REPEATED: Final = 100
-"""The number of inputs of one kind of difference that are repeated in new processes."""
+Written = tuple[str, bool]
+"""The reply to `Operation.WRITTEN`."""
+MOST_REPEATED: Final = 300
+"""The number of fixed inputs that differ which are repeated in new processes."""
+MOST_REDUCED: Final = 12
+REDUCING_WORK: Final = 5_000_000
+"""The number of wide inputs that differ which become examples, and the work for all of them."""
+_AT_ONCE: Final = 8
 
 
 class ChangedCall(NamedTuple):
@@ -38,9 +44,10 @@ class ChangedCall(NamedTuple):
     code: Sequence[str]
     found: Confirmed
     is_valid: bool
-    """Whether the target knows that its input is valid."""
+    """Whether the target knows that some implementation accepts its input."""
     points: Sequence[int]
     """The indexes of the changed statements that its input executes."""
+    source: str
 
 
 def on_commit(job: Job, change: Changes) -> Job:
@@ -100,61 +107,86 @@ def from_folders(job: Job, name: str, folders: Sequence[str]) -> Job:
     return dataclasses.replace(job, selected=on_base, learned=Contract())
 
 
-def changed_calls(
-    jobs: tuple[Job, Job], results: tuple[Results, Results], request: SurveyRequest
-) -> list[ChangedCall]:
-    """Return the differences that new processes repeat. Each pair has the base first."""
-    first_base, first_now = results
-    keys = _differing(first_base, first_now)
+def changed_calls(search: Search, hidden: Collection[str] = ()) -> list[ChangedCall]:
+    """Return the differences that new processes repeat, apart from those of some inputs."""
+    keys = [key for key in search.answers if search.differs(key) and key not in hidden]
+    fixed = search.by_turns(sorted((key for key in keys if source_of(key) != WIDE), key=len))
+    wide = _reduced(search, [key for key in keys if source_of(key) == WIDE])
+    keys = [*wide, *fixed[:MOST_REPEATED]]
     if not keys:
         return []
-    request = request._replace(cases=0, pool=(), inputs=keys, counts_work=False)
-    base, now = (surveys.ask(job, request) for job in jobs)
-    if not (base and base.results and now and now.results):
-        return []
+    keys.sort(key=lambda key: search.answers[key][1].hangs)  # a hang uses up a process
+    well_formed = _replies(search.now, Operation.IS_WELL_FORMED, keys)
+    base, now = (_written_twice(version, keys) for version in (search.base, search.now))
     found = []
-    for key in (key for key in now.results if key in base.results):
-        before = _stable(first_base[key], base.results[key])
-        after = _stable(first_now[key], now.results[key])
-        if first := _first_difference(before, after):
-            found.append(ChangedCall(*first, _is_valid(key), now.results[key]["points"]))
+    for key in (key for key in keys if key in base and key in now):
+        if first := _first_difference(_stable(*base[key]), _stable(*now[key])):
+            points = search.answers[key][1].points
+            found.append(ChangedCall(*first, well_formed.get(key, False), points, source_of(key)))
     return found
 
 
-def is_cut_short(results: Results) -> bool:
-    """Return whether a hang has kept some inputs from being sent."""
-    return any(result["hangs"] for result in results.values())
+def _replies(version: SubjectProcess, operation: Operation, keys: Sequence[str]) -> dict[str, Any]:
+    version.ends = 0  # these few inputs must be shown, whatever the search has used up
+    replies = zip(keys, version.ask(operation, keys), strict=False)
+    return {key: reply for key, reply in replies if reply is not None}
 
 
-def _is_valid(key: str) -> bool:
-    return key.startswith(f"{VALID}:")
+def _written_twice(
+    version: SubjectProcess, keys: Sequence[str]
+) -> dict[str, tuple[Written, Written]]:
+    first = _replies(version, Operation.WRITTEN, keys)
+    version.close()
+    second = _replies(version, Operation.WRITTEN, [*first])
+    return {key: (first[key], again) for key, again in second.items()}
 
 
-def _differing(before: Results, after: Results) -> list[str]:
-    """Return the keys of the first inputs for each kind of difference."""
-    kinds: dict[tuple[object, ...], list[str]] = {}
-    for key, new in after.items():
-        old = before.get(key, new)
-        if old["calls"] == new["calls"] and not new["hangs"]:
-            continue
-        if first := _first_difference(_calls_of(old), _calls_of(new)):
-            _, confirmed = first
-            difference = confirmed.difference
-            kind = difference.direction, difference.message, _is_valid(key)
-            kinds.setdefault(kind, []).append(key)
-    return [key for keys in kinds.values() for key in keys[:MOST_REPEATED]]
+def _reduced(search: Search, keys: Sequence[str]) -> list[str]:
+    """Return small inputs for the kinds of differences, and well-formed ones if there are any."""
+    keys = sorted(keys, key=len)
+    well_formed = _replies(search.now, Operation.IS_WELL_FORMED, keys[:MOST_REPEATED])
+    keys = search.by_turns([key for key in keys if well_formed.get(key)] or keys)[:MOST_REDUCED]
+    end = search.work + REDUCING_WORK
+    found = []
+    for number, key in enumerate(keys):
+        own_end = search.work + 2 * (end - search.work) / (len(keys) - number + 1)
+        found.append(_smallest(search, key, own_end))
+    return [*dict.fromkeys(found)]
 
 
-def _calls_of(result: InputResult) -> Iterator[WrittenCall]:
-    if not result["calls"]:
-        return
-    for code, data, outcome in marshal.loads(bytes.fromhex(result["calls"])):
+def _smallest(search: Search, key: str, end: float) -> str:
+    def kind(key: str) -> tuple[str, str]:
+        old, new = search.answers[key]
+        return old.endings, new.endings
+
+    seen = {key}
+    waiting: list[str] = []
+    is_new = True
+    while search.work < end and not search.answers[key][1].hangs and not search.is_late(2.0):
+        if is_new:
+            smaller = search.now.ask_one(Operation.SMALLER, key) or ()
+            waiting = [each for each in smaller if each not in seen]
+        batch, waiting = waiting[:_AT_ONCE], waiting[_AT_ONCE:]
+        if not batch:
+            break
+        search.send(batch)
+        alike = (each for each in batch if search.differs(each) and kind(each) == kind(key))
+        better = next(alike, "")
+        is_new = bool(better)
+        key = better or key
+        seen.add(key)
+    return key
+
+
+def _calls_of(written: Written) -> Iterator[WrittenCall]:
+    calls, hangs = written
+    for code, data, outcome in marshal.loads(bytes.fromhex(calls)):
         yield WrittenCall(code, data, ProgramOutcome(*outcome))
-    if result["hangs"]:  # a call is recorded when it ends, so only the other version knows this one
+    if hangs:  # a call is recorded when it ends, so only the other version knows this one
         yield WrittenCall((), "", ProgramOutcome(outcomes.STOPPED, cpu_s=HANG_S))
 
 
-def _stable(first: InputResult, second: InputResult) -> Iterator[WrittenCall]:
+def _stable(first: Written, second: Written) -> Iterator[WrittenCall]:
     """Yield the calls of one version without the parts that vary, such as times."""
     for call, again in zip(_calls_of(first), _calls_of(second), strict=False):
         yield call._replace(outcome=call.outcome.shared_with(again.outcome))

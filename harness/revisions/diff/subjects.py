@@ -1,4 +1,4 @@
-"""Compares the user's subjects of the parser targets with the base, on those targets' inputs."""
+"""Compares the user's subjects of the built-in targets with the base, on those targets' inputs."""
 
 from __future__ import annotations
 
@@ -6,46 +6,52 @@ import contextlib
 import dataclasses
 import math
 import pathlib
+import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.hunks import Change, Hunk
 from fuzzfarm.harness.events.events import DifferenceFound
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning.obligations import not_tested, was_tested
 from fuzzfarm.harness.revisions.changed_code import location_of
-from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions
+from fuzzfarm.harness.revisions.diff import changed_words, examples, intentions, subject_versions
+from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
+from fuzzfarm.harness.revisions.diff.subject_search import Search
 from fuzzfarm.harness.revisions.diff.subject_versions import ChangedCall
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.comparisons import Operation, Setup
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.harness.workers.protocol.surveys import SurveyRequest
+from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
 from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
-from fuzzfarm.targets.support import deadlines, user_code
+from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import builds
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 FURTHER_INPUTS: Final = 200
 """The number of mutations that each check adds to its examples and to the valid inputs."""
-LIMIT_S: Final = deadlines.scaled(120.0)
+CUT_SHORT: Final = "earlier inputs hang, end the process or are very slow in one of the versions"
 FAILURES: Final = (outcomes.CRASH, outcomes.HANG, outcomes.REJECTS)
 """The differences that fail a gate if their input is valid."""
+_PART: Final = re.compile(r"\\x\w\w|\\.|\w+|\S")
 _DOUBT: Final = "it may be malformed"
 
 
 def named(text: str, home: Home) -> list[list[Job]]:
-    """Return the jobs of each of a selection's subjects that is the user's parser."""
+    """Return the jobs of each of a selection's subjects that is the user's code."""
     if "@" not in text and text.partition(":")[0] not in default_subjects.entries():
         return []
     jobs, _ = make_jobs([text], discover(), home, (), 1)
-    return surveys.by_subject(job for job in jobs if not job.usual_engine.inputs.is_choices)
+    return surveys.by_subject(jobs)
 
 
 def of_settings(home: Home, warn: Callable[[str], None]) -> list[list[Job]]:
@@ -83,8 +89,6 @@ class ComparedSubjects:
         """Add the results of one subject. The folder of the file `focus` takes further files."""
         job = jobs[0]
         name = f"{job.selected.found.name}@{_name_of(job)}"
-        request = SurveyRequest(0, LIMIT_S, is_compared=True, further=FURTHER_INPUTS)
-        request = surveys.completed(request, jobs, home)
         try:
             with self.building():
                 on_base = self._on_base(job, focus.with_name("release"))
@@ -94,27 +98,26 @@ class ComparedSubjects:
             code = NOT_TESTED if isinstance(error, builds.BuildTimeoutError) else self.untested_code
             self.items.append(not_tested(Owed.JOB, name, str(error), code))
             return
-        before = surveys.ask(on_base, request)
-        request = request._replace(focus=str(focus))
-        after = surveys.ask(job, request)
-        if not (before and before.results and after and after.results):
-            base_has_answered = before and before.results
-            version = "today's code" if base_has_answered else "the base"
-            reason = f"{version} lacks it, ends its process or fails on its sample; see `fuzz gate`"
-            self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
-            return
+        setup = setup_for(jobs, home, self.base.changes, self.change)
+        with contextlib.ExitStack() as stack:
+            base = stack.enter_context(contextlib.closing(SubjectProcess(on_base, setup)))
+            setup = setup._replace(focus=str(focus), further=FURTHER_INPUTS)
+            now = stack.enter_context(contextlib.closing(SubjectProcess(job, setup)))
+            for version, process in (("the base", base), ("today's code", now)):
+                if (survey := survey_of(process)) is None or survey.is_broken:
+                    cause = "lacks it, ends its process or fails on its sample"
+                    reason = f"{version} {cause}; see `fuzz gate`"
+                    self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
+                    return
+            search = Search(base, now)
+            search.run()
+            self.inputs += search.compared()
+            self.reached.update(search.reached())
+            changed = subject_versions.changed_calls(search)
         self.items.append(was_tested(Owed.JOB, name, "both versions got the target's inputs"))
-        if any(map(subject_versions.is_cut_short, (before.results, after.results))):
-            self.items.append(
-                not_tested(Owed.JOB, f"the last inputs of {name}", "an earlier one hangs")
-            )
+        if search.is_cut_short:
+            self.items.append(not_tested(Owed.JOB, f"the last inputs of {name}", CUT_SHORT))
         self.jobs.add(job.name)
-        for key, result in after.results.items():
-            if result["calls"] and key in before.results:
-                self.inputs += 1
-                self.reached.update(result["points"])
-        results = before.results, after.results
-        changed = subject_versions.changed_calls((on_base, job), results, request)
         self.found += differences(jobs, changed, self.change, self.accepted)
 
     @contextlib.contextmanager
@@ -139,6 +142,19 @@ class ComparedSubjects:
         return subject_versions.from_folders(job, _name_of(job), folders)
 
 
+def setup_for(jobs: Sequence[Job], home: Home, changes: Changes | None, change: Change) -> Setup:
+    """Return the facts for the processes that compare a subject."""
+    texts, numbers = changed_words.of_change(changes, change.focus)
+    checks = [job.selected.check_name for job in jobs]
+    return Setup(surveys.pool_of(jobs, home), checks, texts=texts, numbers=numbers)
+
+
+def survey_of(process: SubjectProcess) -> SurveyAnswer | None:
+    """Return the contract of one version, or None if that cannot be loaded."""
+    reply = process.ask_one(Operation.CONTRACT)
+    return None if reply is None else SurveyAnswer(*reply)
+
+
 def differences(
     jobs: Sequence[Job],
     changed: Sequence[ChangedCall],
@@ -161,10 +177,8 @@ def differences(
         is_accepted = all(
             intentions.is_accepted(accepted, (direction, message), digest) for digest in digests
         )
-        distinct = {tuple(call.code): call.found for call in calls}
-        first = list(distinct.items())[: examples.SHOWN]
-        shown = [examples.of_code(code, found) for code, found in first]
-        if jobs[0].selected.program is not None:
+        shown = [examples.of_code(call.code, call.found) for call in _distinct(calls)]
+        if jobs[0].selected.program is not None or any(map(_is_machine, jobs)):
             shown = [*map(examples.without_tests, shown)]
         yield DifferenceFound(
             difference=intentions.id_of((direction, message), digests[0]),
@@ -179,6 +193,28 @@ def differences(
             is_crash=direction in (outcomes.CRASH, outcomes.HANG),
             is_private=any(job.selected.check.sensitive for job in jobs),
         )
+
+
+def _distinct(calls: Sequence[ChangedCall]) -> list[ChangedCall]:
+    """Return the first calls that are more than an earlier one with further or other parts."""
+    found: list[tuple[list[str], ChangedCall]] = []
+    for call in calls:
+        shape = _PART.findall(re.sub(r"\d+", "0", examples.calls_in(call.code)))
+        if not any(_is_subsequence(earlier, shape) for earlier, _ in found):
+            found.append((shape, call))
+        if len(found) == examples.SHOWN:
+            break
+    return [call for _, call in found]
+
+
+def _is_subsequence(short: Sequence[str], long: Sequence[str]) -> bool:
+    remaining = iter(long)
+    return all(part in remaining for part in short)
+
+
+def _is_machine(job: Job) -> bool:
+    """Return whether a job's target shows histories, which need its virtual clock."""
+    return any(check.is_state_machine for check in job.selected.found.target.checks.values())
 
 
 def _name_of(job: Job) -> str:

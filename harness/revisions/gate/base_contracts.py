@@ -1,6 +1,7 @@
-"""Learns the contract of each of the user's subjects on the base, before the gate's jobs start.
+"""Compares each of the user's subjects with the base, before the gate's jobs start.
 
-Both versions get the same valid inputs and the same trials of features.
+The base supplies the contract. Both versions then get the same inputs, and the gate replays those
+that break a rule only after the change.
 """
 
 from __future__ import annotations
@@ -9,63 +10,79 @@ import contextlib
 import dataclasses
 import functools
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.changes.hunks import Change
 from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.events.events import Event
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.planning.obligations import not_tested
+from fuzzfarm.harness.planning.obligations import Results, not_tested
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.revisions.changed_code import ChangedCode
+from fuzzfarm.harness.revisions.changed_code import ChangedCode, statements
 from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
+from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
+from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
+from fuzzfarm.harness.revisions.diff.subject_search import Search
 from fuzzfarm.harness.runs.contracts import surveys
+from fuzzfarm.harness.workers.protocol.comparisons import (
+    VALID,
+    Operation,
+    data_of,
+    source_of,
+)
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
-from fuzzfarm.targets.support import deadlines, progress
+from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.contracts import Contract
-from fuzzfarm.targets.toolkit.features import Holding
 
-CASES: Final = 50
-"""The number of test cases for each feature that is not declared."""
-LIMIT_S: Final = deadlines.scaled(60.0)
-"""A safeguard for very slow code. Otherwise the cases are counted, so that a gate repeats."""
+LEAST_SCALE: Final = 0.25
+"""The share of the usual comparison that even the smallest `--executions` gets."""
 
 
-def applied(plan: Plan, code: ChangedCode) -> Plan:
-    """Return the plan with the base's contracts, and with the events about what has changed."""
+def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:
+    """Return the plan with the base's contracts, and with what the comparisons have found.
+
+    `scale` is the gate's budget, relative to the usual one.
+    """
     jobs = {job.name: job for job in plan.jobs}
-    notes: list[Event] = []
-    gaps: list[Item] = []
-    work: dict[str, int] = {}
+    resting = set(plan.options.resting)
+    comparisons = []
     for of_subject in surveys.by_subject(plan.jobs):
-        if all(job.name in plan.options.resting for job in of_subject):
-            continue
-        with progress.phase("comparing the contracts with the base"):
-            compared = _Comparison(of_subject, plan, code)
-            notes += compared.events()
-        for job in of_subject:
-            jobs[job.name] = compared.applied(job)
-            work[job.name] = compared.work_of(job)
-        if code.changes.commit:
-            gaps += compared.gaps()
-    options = plan.options
-    if options.sharing is not None:
-        options = dataclasses.replace(
-            options, sharing=dataclasses.replace(options.sharing, work=work)
-        )
+        if not resting.issuperset(job.name for job in of_subject):
+            comparisons.append(compared := _Comparison(of_subject, plan, code))
+            with progress.phase("comparing the answers with those of the base"):
+                compared.run(max(scale, LEAST_SCALE))
+            jobs |= {job.name: compared.applied(job) for job in of_subject}
+    regressions = [found for compared in comparisons for found in compared.regressions]
+    # The check that replays a claim need not be among the selected ones.
+    resting.update(job.name for job, _ in regressions if job.name not in jobs)
+    jobs |= {job.name: job for job, _ in regressions if job.name not in jobs}
+    sharing = plan.options.sharing
+    if sharing is not None:
+        work = {name: count for compared in comparisons for name, count in compared.work.items()}
+        sharing = dataclasses.replace(sharing, work=work)
+    options = dataclasses.replace(
+        plan.options, sharing=sharing, regressions=regressions, resting=frozenset(resting)
+    )
+    reached = {index for compared in comparisons for index in compared.reached}
+
+    def conclude(results: Results) -> Iterator[Item]:
+        yield from plan.conclude(results._replace(statements=results.statements | reached))
+
     return plan._replace(
         jobs=[*jobs.values()],
         options=options,
-        notes=(*plan.notes, *notes),
-        omitted=(*plan.omitted, *gaps),
+        conclude=conclude,
+        notes=(*plan.notes, *(note for each in comparisons for note in each.events(reached))),
+        omitted=(*plan.omitted, *(gap for each in comparisons for gap in each.gaps())),
     )
 
 
-class _Regression(NamedTuple):
+class _Rejection(NamedTuple):
     """A valid input that only the base accepts.
 
     `digest` and `cause` describe its rejection, and are empty if the code now crashes or hangs.
@@ -77,67 +94,119 @@ class _Regression(NamedTuple):
 
 
 class _Comparison:
-    """The surveys of one subject on the base and in the working tree."""
+    """One subject on the base and in the working tree."""
 
     def __init__(self, jobs: Sequence[Job], plan: Plan, code: ChangedCode) -> None:
-        home = plan.home
         self._jobs = jobs
+        self._job = jobs[0]
+        self._plan = plan
         self._code = code
-        self._request = surveys.completed(
-            SurveyRequest(CASES, LIMIT_S, is_compared=True), jobs, home
-        )
-        self._job = self._on_base = job = jobs[0]
-        self._base = self._now = None
-        if code.changes.commit:
-            with contextlib.suppress(FarmError):  # `gaps` reports that the base has no answer
-                self._on_base = subject_versions.on_commit(job, code.changes)
-                self._base = surveys.ask(self._on_base, self._request)
-        request = self._request._replace(counts_work=plan.options.sharing is not None)
-        if self._base is None or self._base.is_broken:  # what earlier runs have stored then stays
-            self._base = None
-            if request.counts_work:
-                self._now = surveys.ask(job, request._replace(cases=0, is_compared=False))
+        self._base: SurveyAnswer | None = None
+        self._now: SurveyAnswer | None = None
+        self._rejections: list[_Rejection] = []
+        self._other_results: list[str] = []
+        self._inputs = 0
+        self._is_cut_short = False
+        self.work: dict[str, int] = {}
+        """The items of `Sharing.work`."""
+        self.regressions: list[tuple[Job, bytes]] = []
+        self.reached: set[int] = set()
+
+    def run(self, scale: float) -> None:
+        """Start both versions, and compare them if both answer their samples."""
+        code = self._code
+        setup = subjects.setup_for(self._jobs, self._plan.home, code.changes, code.change)
+        with contextlib.ExitStack() as stack:
+            base = None
+            if code.changes.commit:
+                with contextlib.suppress(FarmError):  # `gaps` reports that the base has no answer
+                    base = SubjectProcess(
+                        subject_versions.on_commit(self._job, code.changes), setup
+                    )
+                    stack.callback(base.close)
+                    self._learn_from(subjects.survey_of(base))
+            counts_work = self._plan.options.sharing is not None
+            if self._base is None and not counts_work:
+                return
+            now = SubjectProcess(self._job, setup._replace(focus=self._job.focus))
+            stack.callback(now.close)
+            self._now = subjects.survey_of(now)
+            if self._now is not None and self._now.is_broken:
+                # Every execution shows the same crash, so the fewest suffice.
+                self.work = {job.name: sys.maxsize for job in self._jobs}
+            elif self._now is not None:
+                if counts_work:
+                    counts = now.ask(Operation.USUAL_WORK, setup.checks)
+                    pairs = zip(self._jobs, counts, strict=False)
+                    self.work = {job.name: count or 0 for job, count in pairs}
+                if base is not None and self._base is not None:
+                    self._compare(Search(base, now, scale))
+
+    def _learn_from(self, base: SurveyAnswer | None) -> None:
+        if base is None or base.is_broken:  # what earlier runs have stored then stays
             return
-        failures = map(stored_contracts.at_stake, stored_contracts.of_failures(job.selected, home))
+        self._base = base
+        selected, home = self._job.selected, self._plan.home
+        failures = map(stored_contracts.at_stake, stored_contracts.of_failures(selected, home))
         # An open crash keeps its whole contract, or a base that has made it worse would fix it.
-        unfixed = map(stored_contracts.of_crash, stored_contracts.open_crashes(job.selected, home))
-        of_base = Contract.from_record(self._base.contract)
+        unfixed = map(stored_contracts.of_crash, stored_contracts.open_crashes(selected, home))
+        of_base = Contract.from_record(base.contract)
         learned = functools.reduce(Contract.before, (*failures, *unfixed), of_base)
-        self._job = dataclasses.replace(job, learned=learned)
-        self._now = surveys.ask(self._job, request)
+        self._job = dataclasses.replace(self._job, learned=learned)
 
-    def work_of(self, job: Job) -> int:
-        """Return the item of `Sharing.work` for one of the subject's jobs."""
-        if self._now is None:
-            return 0
-        if self._now.is_broken:  # every execution shows the same crash, so the fewest suffice
-            return sys.maxsize
-        return self._now.work.get(job.selected.check_name, 0)
+    def _compare(self, search: Search) -> None:
+        search.run()
+        self._inputs = search.compared()
+        self._is_cut_short = search.is_cut_short
+        self.reached = search.reached()
+        self._rejections = [*_rejections(search)]
+        regressions = Regressions(search, self._is_selected)
+        regressions.find()
+        self.regressions = [
+            (self._job_of(source_of(key)), data_of(key)) for key in regressions.claims
+        ]
+        changed = subject_versions.changed_calls(search, regressions.explained)
+        # The jobs report the valid inputs that now fail.
+        changed = [
+            call
+            for call in changed
+            if call.source != VALID or call.found.difference.direction not in subjects.FAILURES
+        ]
+        accepted = []
+        with contextlib.suppress(FarmError):  # a damaged file matters only to `fuzz diff`
+            accepted = intentions.accepted()
+        found = subjects.differences(self._jobs, changed, self._code.change, accepted)
+        shown = [group.examples for group in found if group.status == "new"]
+        # Each kind of difference gets an example before any gets a second one.
+        for turn in range(examples.SHOWN):
+            self._other_results += (examples.one_line(own[turn]) for own in shown if own[turn:])
 
-    @functools.cached_property
-    def _regressions(self) -> list[_Regression]:
-        if not (self._base and self._base.results and self._now and self._now.results):
-            return []
-        found = []
-        for key, now in self._now.results.items():
-            before = self._base.results.get(key)
-            if before is not None and not (before["rejections"] or before["has_failed"]):
-                causes = {"": ""} if now["has_failed"] else now["rejections"]
-                _, _, hexadecimal = key.partition(":")
-                data = bytes.fromhex(hexadecimal)
-                found += [_Regression(data, digest, cause) for digest, cause in causes.items()]
-        return found
+    def _is_selected(self, check: str) -> bool:
+        """Return whether a check's claims count. They stand in for a machine's test cases, too."""
+        return any(
+            job.selected.check_name == check or job.selected.check.is_state_machine
+            for job in self._jobs
+        )
+
+    def _job_of(self, check: str) -> Job:
+        job = next((job for job in self._jobs if job.selected.check_name == check), None)
+        if job is None:
+            declared = self._job.selected.found.target.checks[check]
+            own = declared.for_code or declared
+            selected = dataclasses.replace(self._job.selected, check_name=check, check=own)
+            job = dataclasses.replace(self._job, selected=selected)
+        return dataclasses.replace(job, learned=self._job.learned)
 
     def applied(self, job: Job) -> Job:
         """Return a job with the contract, and with seeds that show each new rejection."""
         learned = self._job.learned
-        if not self._regressions:
+        if not self._rejections:
             return dataclasses.replace(job, learned=learned)
         if job.usual_engine.inputs.is_choices:  # a machine has to come across one by itself
-            digests = frozenset(digest for _, digest, _ in self._regressions if digest)
+            digests = frozenset(digest for _, digest, _ in self._rejections if digest)
             return dataclasses.replace(job, learned=learned.before(Contract(accepted=digests)))
         smallest: dict[str, tuple[str, bytes]] = {}
-        for data, digest, cause in sorted(self._regressions, key=lambda each: len(each.data)):
+        for data, digest, cause in sorted(self._rejections, key=lambda each: len(each.data)):
             smallest.setdefault(cause, (digest, data))
         seeds = dict(smallest.values())
         folder = own_folder("fuzzfarm-valid-")
@@ -146,48 +215,39 @@ class _Comparison:
         learned = learned.before(Contract(accepted=frozenset(filter(None, seeds))))
         return dataclasses.replace(job, learned=learned, more_seeds=(folder,))
 
-    def events(self) -> list[Event]:
-        """Return the event about the differences, if both versions have answered."""
+    def events(self, reached: Collection[int]) -> list[Event]:
+        """Return the event about the differences, given the statements that any comparison ran."""
         if self._base is None or self._now is None or self._now.is_broken:
             return []
-        event = surveys.event_for(self._job, self._now, self._base.features)
-        # With so few cases, chance decides between the other two verdicts.
-        results = (*self._base.features, *event.features)
-        refuted = {
-            result["declaration"] for result in results if result["verdict"] == Holding.DIFFERS
-        }
-        changed = tuple(line for line in event.changed if line in refuted)
-        return [event._replace(changed=changed, other_results=tuple(self._other_results()))]
-
-    def _other_results(self) -> Iterator[str]:
-        """Yield a call for each difference that is not accepted. The jobs report the failures."""
-        if not (self._base and self._base.results and self._now and self._now.results):
-            return
-        changed = subject_versions.changed_calls(
-            (self._on_base, self._job),
-            (self._base.results, self._now.results),
-            self._request._replace(focus=self._job.focus),
+        code = self._code
+        files = code.files_of(self._job.name)
+        own = Change([hunk for hunk in code.change.hunks if hunk.file in files], code.change.focus)
+        points = {code.change.focus.points[index] for index in reached}
+        missed = (place for place, is_reached in statements(own, points) if not is_reached)
+        event = surveys.event_for(self._job, self._now, ())._replace(
+            other_results=tuple(self._other_results),
+            compared_inputs=self._inputs,
+            not_compared=tuple(missed) if self._job.focus else (),
+            is_private=any(job.selected.check.sensitive for job in self._jobs),
         )
-        accepted = []
-        with contextlib.suppress(FarmError):  # a damaged file matters only to `fuzz diff`
-            accepted = intentions.accepted()
-        for found in subjects.differences(self._jobs, changed, self._code.change, accepted):
-            if found.status == "new" and found.direction not in subjects.FAILURES:
-                yield examples.one_line(found.examples[0])
+        return [event]
 
     def gaps(self) -> list[Item]:
-        """Return the item for valid inputs that were not compared, unless a job shows the cause."""
+        """Return the item for inputs that were not compared, unless a job shows the cause."""
+        if not self._code.changes.commit:
+            return []
         if self._base is None:
             reason = "the base lacks the subject, or fails on its sample"
-        elif self._now is None or self._now.is_broken:
-            return []
-        elif any(map(_is_incomplete, (self._base, self._now))):
-            reason = "a valid input hangs or ends the process in one of the versions"
+        elif self._is_cut_short:
+            reason = subjects.CUT_SHORT
         else:
             return []
         subject = f"{self._job.selected.found.name}@{self._job.selected.subject_name}"
         return [not_tested(Owed.JOB, f"the comparison of {subject} with the base", reason)]
 
 
-def _is_incomplete(answer: SurveyAnswer) -> bool:
-    return answer.results is None or subject_versions.is_cut_short(answer.results)
+def _rejections(search: Search) -> Iterator[_Rejection]:
+    for key, (before, now) in search.answers.items():
+        if source_of(key) == VALID and not (before.rejections or before.has_failed):
+            causes = {"": ""} if now.has_failed else now.rejections
+            yield from (_Rejection(data_of(key), *rejection) for rejection in causes.items())

@@ -105,6 +105,8 @@ class GateConsole:
             if self._is_verbose or job not in record.rows:
                 jobs.append(f"{job}: {counted(end.executions, 'execution')}")
         jobs += contract_lines.lines(record.contracts, is_verbose=self._is_verbose)
+        for contract in record.contracts:
+            jobs += contract_lines.comparison(contract)
         jobs += job_lines.shortcomings(record, is_verbose=self._is_verbose)
         jobs += account_lines.lines(record.items, record.omissions.reasons)
         jobs += account_lines.unexecuted(record.items)

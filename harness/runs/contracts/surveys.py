@@ -38,21 +38,25 @@ def by_subject(jobs: Iterable[Job]) -> list[list[Job]]:
     return list(found.values())
 
 
-def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> SurveyRequest:
-    """Return a request with the checks, the inputs and the open crashes of a subject's jobs."""
-    first = jobs[0]
+def pool_of(jobs: Sequence[Job], home: Home) -> list[str]:
+    """Return the seeds and the corpus of a subject's jobs, in hexadecimal."""
     pool: dict[str, None] = {}
-    if first.inputs.mutate is not None:
-        corpora = (home.corpus(job.selected.found.name, job.corpus) for job in jobs)
+    of_bytes = [job for job in jobs if job.inputs.mutate is not None]
+    for first in of_bytes[:1]:
+        corpora = (home.corpus(job.selected.found.name, job.corpus) for job in of_bytes)
         for folder in (first.seeds, *corpora):
             files = [*input_files.files_in([folder])] if folder.is_dir() else []
             for item in map(input_files.read, files[:MOST_INPUTS]):
                 if len(item.data) <= first.selected.check.max_size_bytes:
                     pool[item.data.hex()] = None
-    crashes = stored_contracts.open_crashes(first.selected, home)
-    failures = (crash.example.failure for crash in crashes)
-    checks = [job.selected.check_name for job in jobs if not job.usual_engine.inputs.is_choices]
-    return request._replace(checks=checks, pool=[*pool], open_crashes=[*map(key_of, failures)])
+    return [*pool]
+
+
+def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> SurveyRequest:
+    """Return a request with the inputs and the open crashes of a subject's jobs."""
+    crashes = stored_contracts.open_crashes(jobs[0].selected, home)
+    keys = [key_of(crash.example.failure) for crash in crashes]
+    return request._replace(pool=pool_of(jobs, home), open_crashes=keys)
 
 
 def key_of(failure: Failure) -> str:

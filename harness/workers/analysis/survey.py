@@ -1,4 +1,4 @@
-"""Examines the user's subject of a built-in target: its contract, its rejections and its features.
+"""Examines the user's subject of a built-in target: its contract and its features.
 
 The argument is a specification file, whose only input is a `SurveyRequest` as JSON. The answer is
 written after each step, because the code under test may end the process.
@@ -18,7 +18,6 @@ from collections.abc import Iterator
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.analysis import time_limit
-from fuzzfarm.harness.workers.analysis.subject_results import SubjectResults
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
@@ -63,29 +62,18 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
         _feature_trials(spec, loaded, request).adapted(*request.declarations)
     answer = SurveyAnswer(contracts.learned().to_record(), is_broken)
     yield answer
-    if is_broken or not (request.cases or request.is_compared or request.counts_work):
+    if is_broken or not request.cases:
         return
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
     limits.limit_unwatched_memory(loaded.check.memory_mib)
     time_limit.install()
-    resource.deterministic = request.is_compared or request.counts_work
-    # Measuring the growth of work takes seconds, which a gate spends only on a declared feature.
-    resource.every = resource.NEVER if resource.deterministic else 1
+    resource.deterministic = False
+    resource.every = 1
     trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
-    examined = SubjectResults(spec, loaded, trials, request)
-    if request.counts_work:
-        answer = answer._replace(work=examined.work())
-        yield answer
-    if request.is_compared:
-        answer = answer._replace(results=dict(examined.results()))
-        yield answer
-    if not request.cases:
-        return
     trying = _feature_trials(spec, loaded, request)
     for _ in trying.run(_trials_of(loaded, trials), Effort(request.cases, request.seconds)):
         answer = answer._replace(features=[*trying.results.values()])
-        if not request.is_compared:  # the results make an answer too long to write each time
-            yield answer
+        yield answer
     trying.adapted()  # this raises a program's breach of the protocol, which voids the trials
     yield answer._replace(is_complete=True)
 

@@ -22,14 +22,14 @@ from fuzzfarm.targets.toolkit.rules import watches
 def resolve_all(data: bytes, resolver: ResolverSubject) -> list[tuple[str, pathlib.Path]]:
     """Resolve each spelling of the input's path, and return those that were not rejected."""
     resolved = []
-    for path in _spellings(data, resolver):
+    for path in spellings(data, resolver):
         note("sent", _shown(path, resolver))
         if (file := resolver.resolve(path)) is not None:
             resolved.append((path, file))
     return resolved
 
 
-def _spellings(data: bytes, resolver: ResolverSubject) -> Iterator[str]:
+def spellings(data: bytes, resolver: ResolverSubject) -> Iterator[str]:
     """Yield the path as it is sent, and as a framework passes it on unless the subject decodes."""
     target = parse(data, resolver.site).target
     if not target.startswith(b"/"):
@@ -47,7 +47,7 @@ def require_contained(data: bytes, resolver: ResolverSubject) -> None:
     """Raise Violation if a path resolves to something outside the root."""
     root = str(resolver.site.strict)
     refuses_links = resolver.features.links == REFUSE
-    if watches and refuses_links and _names_link(next(_spellings(data, resolver)), root):
+    if watches and refuses_links and _names_link(next(spellings(data, resolver)), root):
         rules.REFUSES_LINKS.count()  # the loop does not see the right answer, a rejection
     for path, file in resolve_all(data, resolver):
         if "\0" in str(file):  # no such file can be opened

@@ -65,6 +65,12 @@ def shrunk(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
     return data
 
 
+def edited(data: bytes) -> Iterator[bytes]:
+    """Yield smaller modules, which need not be valid."""
+    for edits in (_without_sections, _without_entries, _without_instructions):
+        yield from (candidate for candidate in edits(data) if len(candidate) < len(data))
+
+
 def plainest(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
     """Shrink a valid module, and prefer the plain example of one of its sections if that fails."""
     data = shrunk(data, fails)

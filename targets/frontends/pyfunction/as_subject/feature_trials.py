@@ -71,10 +71,8 @@ class FeatureTrials:
         """Return the subject with the features that have held, and these declarations."""
         assert self.subject.described is not None, "the user's code is always described"
         settings = self.subject.described.settings
-        contract = Contract.of(settings)
-        declared = features.extended(contract.features, (*self._held(), *more))
-        record = dataclasses.replace(contract, features=declared).to_record()
-        return load(self.subject.adapter)({**settings, contracts.SETTING: record})
+        lines = (*self._held(), *more)
+        return load(self.subject.adapter)(contracts.with_declarations(settings, lines))
 
     def run(self, trials: Sequence[Trial], effort: Effort) -> Iterator[None]:
         """Run the trials, and yield whenever `results` has changed."""

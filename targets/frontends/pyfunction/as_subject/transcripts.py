@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Step
 from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
@@ -92,6 +93,15 @@ def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
         else:
             script.add_once("import contextlib")
             script.lines += ("with contextlib.suppress(Exception):", f"    {expression}")
+
+
+def of_steps(code: Code, steps: Sequence[Step]) -> Iterator[WrittenCall]:
+    """Yield the calls of a history, each with the lines before it."""
+    lines = [step.line for step in steps]
+    for number, (line, ending, value) in enumerate(steps, 1):
+        if ending is not None:
+            outcome = _outcome(code, Call("", (), {}, ending=ending, value=value), "")
+            yield WrittenCall(lines[:number], line, outcome)
 
 
 def _is_plain_iteration(call: Call) -> bool:

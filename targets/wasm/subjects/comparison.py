@@ -1,0 +1,96 @@
+"""The comparison of two versions of the user's loader. An input is a module."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.toolkit import drawing, features
+from fuzzfarm.targets.toolkit.claims import Claim
+from fuzzfarm.targets.toolkit.token_mutations import Words
+from fuzzfarm.targets.wasm.checks.load import verdict
+from fuzzfarm.targets.wasm.explaining import shrinking
+from fuzzfarm.targets.wasm.inputs import examples, grammar, leb128, proposals
+from fuzzfarm.targets.wasm.inputs.flawed import flaws
+from fuzzfarm.targets.wasm.inputs.planted import planted
+from fuzzfarm.targets.wasm.interface import ALL, MVP, ModuleLoader
+from fuzzfarm.targets.wasm.reference.validator import Checked
+
+MOST_BYTES: Final = 1500
+_HEADER_BYTES: Final = 8
+
+
+def _draw(_loader: ModuleLoader, rng: random.Random) -> bytes:
+    draw = drawing.from_random(rng)
+    return proposals.build(draw) if draw.chance(0.3) else grammar.GRAMMAR.build(draw)
+
+
+def _mutate(_loader: ModuleLoader, data: bytes, words: Words, rng: random.Random) -> bytes:
+    numbers = [int(number) for number in words.numbers if 0 <= number < 2**64]
+    if numbers and len(data) > _HEADER_BYTES and rng.random() < 0.3:
+        # The numbers of a loader are its opcodes, flags and limits.
+        number = rng.choice(numbers)
+        at = rng.randrange(_HEADER_BYTES, len(data))
+        encoded = bytes([number]) if number < 256 else leb128.unsigned(number)
+        return data[:at] + encoded + data[at + 1 :]
+    chosen = grammar.LOADED if rng.random() < 0.6 else grammar.GRAMMAR
+    return chosen.mutate(data, MOST_BYTES, rng)
+
+
+def _send(loader: ModuleLoader, data: bytes) -> None:
+    loader.verdicts(data)
+
+
+def _claims(_loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
+    """Yield the claims of the specification, which leaves a loader no dialect."""
+
+    def claim(*declarations: tuple[str, object]) -> Claim:
+        return Claim("load", data, tuple(itertools.starmap(features.declaration, declarations)))
+
+    yield claim()
+    for case in planted().get(data, ()):
+        yield claim(("exposes" if case.values else "distinguishes", [case.word]))
+    checked = verdict(data)
+    if isinstance(checked, Checked):
+        yield claim(("accepts", [MVP, *sorted(checked.features)]))
+    elif data in flaws():
+        yield claim(("rejects", [flaws()[data]]))
+    elif checked is not None:
+        yield claim(("validates", ALL))
+
+
+def _is_well_formed(data: bytes) -> bool:
+    return isinstance(verdict(data), Checked)
+
+
+def _smaller(data: bytes) -> Iterator[bytes]:
+    """Yield smaller modules that are valid, or that break the same rule."""
+    if data in planted() or data in flaws():  # the checks know these by their bytes
+        return
+    before = verdict(data)
+    for candidate in shrinking.edited(data):
+        found = verdict(candidate)
+        are_valid = isinstance(before, Checked) and isinstance(found, Checked)
+        if are_valid or found == before:
+            yield candidate
+
+
+def _smaller_claims(claim: Claim) -> Iterator[Claim]:
+    return (claim._replace(data=data) for data in _smaller(claim.data))
+
+
+COMPARISON: Final = Comparison(
+    examples=lambda _loader: (data for data in examples.examples() if len(data) <= MOST_BYTES),
+    draw=_draw,
+    mutate=_mutate,
+    of_stored=lambda _loader, data: data if len(data) <= MOST_BYTES else None,
+    send=_send,
+    claims=_claims,
+    smaller_claims=_smaller_claims,
+    smaller=_smaller,
+    is_well_formed=_is_well_formed,
+    cost=4,
+)
