@@ -5,7 +5,15 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import CODE, Machine, Property, Subject, Target, code_subject
+from fuzzfarm.targets.toolkit.kinds import (
+    CODE,
+    Fuzz,
+    Machine,
+    Property,
+    Subject,
+    Target,
+    code_subject,
+)
 
 ME: Final = "fuzzfarm.targets.scheduler"
 QUESTIONS: Final = f"{ME}.inputs.queries:strategy"
@@ -55,7 +63,10 @@ TARGET = Target(
             requires=("cron-descriptor>=1.2",),
         ),
         CODE: code_subject(
-            "scheduler", "your scheduler, or your function for the next time", ("concurrent",)
+            "scheduler",
+            "your scheduler, or your function for the next time",
+            ("concurrent",),
+            has_examples=True,
         ),
     },
     checks={
@@ -145,6 +156,16 @@ TARGET = Target(
             subjects=("reference", CODE),
             steps=20,
             # A correct search may try each minute of the four years up to a leap day.
+            timeout_s=60.0,
+            weight=0.5,
+        ),
+        "expressions": Fuzz(
+            check=f"{ME}.checks.expressions:check",
+            summary="the answer for any expression, zone and time is right in some cron dialect",
+            grammar=f"{ME}.inputs.examples:GRAMMAR",
+            subjects=(CODE,),
+            max_size_bytes=512,
+            rarely_blurred=True,
             timeout_s=60.0,
             weight=0.5,
         ),

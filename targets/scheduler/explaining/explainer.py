@@ -9,20 +9,23 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
-from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks import expressions, rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
 from fuzzfarm.targets.scheduler.explaining import races, writing
 from fuzzfarm.targets.scheduler.explaining.observing import observe
 from fuzzfarm.targets.scheduler.explaining.reducing import (
     DUE_START_S,
     HOURLY,
-    PLAIN_START_S,
+    MOST_REPLAYS,
     job_of,
     reduced,
 )
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
+from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Probe, decode, simpler
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.toolkit import attempts, same_failure
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _CALLS: Final = {
     "remove": "a removed job",
@@ -35,6 +38,7 @@ _CALLS: Final = {
     "next_invalid": "an invalid expression",
     "close": "closing",
 }
+_VALID: Final = {"next_invalid": "next_time", "add_invalid": "add"}
 
 
 def assess(failed: FailedCase) -> Assessment | None:
@@ -70,8 +74,14 @@ def explain(failed: FailedCase) -> Explanation | None:
     if not isinstance(log, Log) or not log.operations:
         return Explanation(function=function)
     needs: tuple[str, ...] = ()
+    probe = decode(failed.data) if failed.check == "expressions" else None
+    if probe is not None:
+        probe, parts = expressions.fitted(probe, parts)
     if can_replay(error):
-        story, error = reduced(parts, log.operations, error)
+        if probe is None or (expressions.is_portable(probe, parts.features) and not probe.only):
+            story, error = reduced(parts, log.operations, error)
+        else:
+            story, error = _reduced_probe(probe, parts, log.operations, error)
         culprit = _culprit(failed)
         needs = (culprit,) if culprit else tuple(dict.fromkeys(_needs(story)))
     elif parts.next_time is None:
@@ -87,6 +97,25 @@ def explain(failed: FailedCase) -> Explanation | None:
         script=script,
         replay=functools.partial(observe, parts, timed),
     )
+
+
+def _reduced_probe(
+    probe: Probe, parts: OwnParts, story: list[Operation], error: BaseException
+) -> tuple[list[Operation], BaseException]:
+    """Return the story of the simplest probe with the same failure, and its error."""
+    candidates = simpler(probe)
+    for _ in range(MOST_REPLAYS):
+        if (candidate := next(candidates, None)) is None:
+            break
+        raised = same_failure.error_of(functools.partial(expressions.judge, candidate, parts))
+        log = attempts.latest()
+        if raised is not None and same_failure.is_same(raised, error) and isinstance(log, Log):
+            probe, story, error = candidate, log.operations, raised
+            candidates = simpler(probe)
+    is_valid = isinstance(error, Violation) or expressions.is_portable(probe, parts.features)
+    if is_valid and expressions.meanings_of(probe, parts.features):  # a rejection is no fix then
+        story = [each._replace(name=_VALID.get(each.name, each.name)) for each in story]
+    return story, error
 
 
 def _needs(story: Sequence[Operation]) -> Iterator[str]:
@@ -122,6 +151,9 @@ def _needs_of_times(story: Sequence[Operation]) -> Iterator[str]:
 
 
 def _needs_of_expression(expression: str) -> Iterator[str]:
+    if len(expression.split()) != len(RANGES):
+        yield "a macro" if expression.startswith("@") else "further fields"
+        return
     for field, text in zip(RANGES, expression.split(), strict=True):
         if "," in text:
             yield "a list"

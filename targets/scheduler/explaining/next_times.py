@@ -11,6 +11,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operatio
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
 from fuzzfarm.targets.scheduler.checks.due.model import slots
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
+from fuzzfarm.targets.scheduler.checks.expressions import WrongTime
 from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
 from fuzzfarm.targets.scheduler.explaining.observing import Outcome
@@ -51,7 +52,7 @@ class NextTimeWriter:
         """Return a question that precedes the failure."""
         return [story_scripts.earlier_step(self.call(operation), outcome.calls[-1])]
 
-    def wrong_answer(self, story: Sequence[Operation], outcome: Outcome, _facts: object) -> Ending:
+    def wrong_answer(self, story: Sequence[Operation], outcome: Outcome, facts: object) -> Ending:
         """Return the last question, with the times that the oracle accepts."""
         after_s, _, zone = story[-1].arguments
         call = self.call(story[-1])
@@ -59,7 +60,13 @@ class NextTimeWriter:
         if story[-1].name == "next_invalid":
             return _no_answer(call, made)
         example = self._example
-        times = [*self._right_times(*story[-1].arguments)]
+        last = Step(call, story_scripts.outcome_of(made))
+        if isinstance(facts, WrongTime) and facts.lacks_zone:
+            return Ending("a time with a zone", last, [f"answer = {call}", "assert answer.tzinfo"])
+        if isinstance(facts, WrongTime):
+            times = [*(facts.right or filter(None, [facts.actual]))]
+        else:
+            times = [*self._right_times(*story[-1].arguments)]
         result = call
         answers = [self._answer(moment, after_s, example) for moment in times]
         if isinstance(example, datetime.datetime) and example.tzinfo and zone != "UTC":
@@ -69,11 +76,11 @@ class NextTimeWriter:
             answers = [f"{answer}.timestamp()" for answer in answers]
         listed = ", ".join(answers)
         relation = f"== {listed}" if len(answers) == 1 else f"in ({listed})"
-        return Ending(
-            " or ".join(text_of(moment.timestamp(), zone) for moment in times),
-            Step(call, story_scripts.outcome_of(made)),
-            [f"answer = {result}", f"assert answer {relation}"],
-        )
+        expected = " or ".join(text_of(moment.timestamp(), zone) for moment in times)
+        if isinstance(facts, WrongTime) and not facts.right:
+            expected = "the next match in some dialect"
+            relation = f"!= {listed}" if listed else "is not None"
+        return Ending(expected, last, [f"answer = {result}", f"assert answer {relation}"])
 
     def _right_times(
         self, after_s: float, expression: str, zone: str

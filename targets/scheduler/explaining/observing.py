@@ -24,7 +24,7 @@ from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 _ARGUMENTS: Final = {
     "add": ("name", "expression", "zone"),
-    "add_invalid": ("name", "expression"),
+    "add_invalid": ("name", "expression", "zone"),
     "add_interval": ("name", "interval"),
     "add_once": ("name", "delay_s", "zone"),
     "behave": ("name", "behavior"),

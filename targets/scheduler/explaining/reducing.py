@@ -22,13 +22,13 @@ from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import Runs
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import has_date, schedule_of
+from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Features, Parts
 from fuzzfarm.targets.toolkit import same_failure
 
 T = TypeVar("T")
 
 MOST_REPLAYS: Final = 150
-PLAIN_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 30))
 DUE_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 0))
 """The plain start for a bug that needs a job to be added exactly at a due time."""
 _PLAIN_DELAYS_S: Final = (1, 0, 61, 60, 121, 120, 601)

@@ -37,7 +37,7 @@ WORDS: Final = (
     "@Weekly",
     "@hourly ",
 )
-_EDGES: Final = {
+EDGES: Final = {
     CronField.SECOND: (0, 30, 59, 1, 15, 20, 45),
     CronField.MINUTE: (0, 30, 59, 1, 15, 20, 45),
     CronField.HOUR: (0, 2, 1, 3, 23, 12, 6),
@@ -46,8 +46,8 @@ _EDGES: Final = {
     CronField.WEEKDAY: (0, 7, 1, 6, 5, 3),
     CronField.YEAR: (2020, 2024, 2099, 1970, 2023, 2030),
 }
-_NAMES: Final = {CronField.MONTH: MONTHS, CronField.WEEKDAY: WEEKDAYS}
-_SIGNS: Final = {
+NAMES: Final = {CronField.MONTH: MONTHS, CronField.WEEKDAY: WEEKDAYS}
+SIGNS: Final = {
     CronField.DAY: ("L", "{}W", "LW", "1W", "2W", "W{}", "L-{}", "{}-L", "31W", "WL", "l", "L-3"),
     CronField.WEEKDAY: (
         "{}L",
@@ -69,10 +69,10 @@ _OPEN: Final = (CronField.DAY, CronField.WEEKDAY)
 
 def _values(field: CronField) -> SearchStrategy[str]:
     """Return a strategy for one value of a field: a number, a name or a zero-padded number."""
-    edges = [str(number) for number in _EDGES[field]]
+    edges = [str(number) for number in EDGES[field]]
     numbers = [str(number) for number in range(field.low, field.high + 1)]
     few = max(len(numbers) // (2 * len(edges)), 1)
-    names = _NAMES.get(field, ())
+    names = NAMES.get(field, ())
     written = [name.upper() for name in names[::3]] + [name.title() for name in names[1::3]]
     return st.sampled_from(
         (*edges * few, *numbers, *names, *written, *(edge.zfill(2) for edge in edges[:3]))
@@ -84,7 +84,7 @@ STEPS: Final = st.sampled_from([f"/{step}" for step in _STEPS])
 _STEP_OR_NONE: Final = st.sampled_from(("", "", "", *(f"/{step}" for step in _STEPS)))
 _PLAIN: Final = ("value", "value", "star", "range", "start", "whole", "range step", "star")
 _FORMS: Final = {
-    field: st.sampled_from((*_PLAIN, "sign", "sign", "sign") if field in _SIGNS else _PLAIN)
+    field: st.sampled_from((*_PLAIN, "sign", "sign", "sign") if field in SIGNS else _PLAIN)
     for field in CronField
 }
 _WHOLE: Final[dict[CronField, SearchStrategy[str]]] = {
@@ -101,7 +101,7 @@ _WHOLE: Final[dict[CronField, SearchStrategy[str]]] = {
     )
     for field in CronField
 }
-_SIGN: Final = {field: st.sampled_from(signs) for field, signs in _SIGNS.items()}
+_SIGN: Final = {field: st.sampled_from(signs) for field, signs in SIGNS.items()}
 _ENDS_OF_RANGE: Final = st.sampled_from(("up", "up", "up", "up", "as drawn", "as drawn", "one"))
 
 

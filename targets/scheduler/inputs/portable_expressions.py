@@ -44,6 +44,7 @@ _YEAR: Final = 2024
 """A leap year, in which each month has its greatest length."""
 _BEGIN_S: Final = calendar.timegm((_YEAR, 1, 1, 0, 0, 0))
 _DAY_S: Final = 86_400
+_TERM: Final = re.compile("(0|[1-9][0-9]?)(?:-(0|[1-9][0-9]?))?(?:/([1-9][0-9]?))?")
 _RESTRICTED: Final = st.sampled_from((False, False, True))
 _MONTHS_OF_EACH_LENGTH: Final = st.sampled_from((12, 4, 2))
 _SECONDS: Final = st.sampled_from((0, 1, 30, 59, 0.5, 59.75))
@@ -89,6 +90,47 @@ def _expressions(draw: st.DrawFn, features: Features) -> str:
         # Independent fields rarely select just the last day of a month.
         month = draw(_MONTHS_OF_EACH_LENGTH)
         fields.update(day=str(last_day_of(month)), month=str(month))
+    return _with_near_match(fields, features)
+
+
+@functools.lru_cache(maxsize=1024)
+def portable_part(expression: str, features: Features) -> str:
+    """Return an expression with stars for the fields that `jobs` could not have drawn.
+
+    >>> portable_part("5/15 1-3 L * 2", Features())
+    '* 1-3 * * 2'
+    """
+    fields = dict.fromkeys(RANGES, "*")
+    for field, text in zip(RANGES, expression.split(" "), strict=False):
+        terms = text.split(",")
+        is_open = field == "weekday" and fields["day"] != "*" and not features.days
+        is_list = len({*terms}) == len(terms) and (len(terms) == 1 or "*" not in text)
+        if is_list and not is_open and all(_is_portable(term, field, features) for term in terms):
+            fields[field] = text
+    return _with_near_match(fields, features)
+
+
+def _is_portable(term: str, field: str, features: Features) -> bool:
+    low, high = RANGES[field]
+    if term in {"month": MONTHS, "weekday": WEEKDAYS}.get(field, ()):
+        return "names" in features.syntax
+    if field == "weekday" and re.fullmatch("([1-6]-)?7", term):
+        return "sunday-7" in features.syntax and features.weekday_zero == "sunday"
+    found = _TERM.fullmatch(term.replace("*/", f"{low}-{high}/"))
+    if found is None:
+        return False
+    first, last, step = int(found[1]), int(found[2] or high), int(found[3] or 0)
+    if not (low <= first <= high and low <= last <= high):
+        return False
+    if found[2] is None:
+        has_syntax = "open-steps" in features.syntax and field != "weekday"
+        return not step or (has_syntax and step <= high - first)
+    if first > last:
+        return not step and "wrapping-ranges" in features.syntax
+    return max(step, 1) <= last - first
+
+
+def _with_near_match(fields: dict[str, str], features: Features) -> str:
     if fields["day"] != "*" and fields["weekday"] != "*":
         fields["month"] = "*"  # a date falls on a given weekday too rarely
         schedule = schedule_of(" ".join(fields.values()), features)

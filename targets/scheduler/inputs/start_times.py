@@ -27,7 +27,7 @@ ZONES: Final = (
 daylight saving time, or not at all.
 """
 _YEARS: Final = (2022, 2022, 2019, 2011, 2016, 2024, 2018, 2021, 2007, *range(1990, 2037))
-_HOT: Final = (
+UNUSUAL_YEARS: Final = (
     ("Europe/Berlin", 2022),
     ("America/New_York", 2022),
     ("Asia/Hebron", 2022),
@@ -108,7 +108,7 @@ _ANY_TIME: Final = st.integers(0, 86_399).map(
 )
 _TIME: Final = st.sampled_from([datetime.time(*time) for time in _TIMES]) | _ANY_TIME
 _MICROSECOND: Final = st.sampled_from(_MICROSECONDS)
-_ZONE_AND_YEAR: Final = st.sampled_from(_HOT) | st.tuples(
+_ZONE_AND_YEAR: Final = st.sampled_from(UNUSUAL_YEARS) | st.tuples(
     st.sampled_from(ZONES), st.sampled_from(_YEARS)
 )
 _WHICH: Final = st.integers(0, 7)

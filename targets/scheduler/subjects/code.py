@@ -24,7 +24,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import (
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
@@ -40,6 +40,7 @@ from fuzzfarm.targets.scheduler.subjects.code_samples import (
 )
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, forms_for, in_form
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import cpu_time, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
@@ -72,6 +73,12 @@ class OwnParts(Parts):
     shape: Shape | None = None
     """The way in which the code is used, if it is a scheduler."""
 
+    def raw_answer(self, expression: str, after: datetime.datetime) -> object:
+        """Return the result of the user's function in its own form."""
+        bindings = [self.calls["create"], self.calls["next_time"]]
+        with timeline_of(self, after.timestamp()) as timeline:
+            return _answer(self.code, bindings, self.form, timeline, expression, after)
+
 
 @adapter("scheduler", SHAPES, imported)
 def adapt(sampler: Sampler) -> Parts:
@@ -89,6 +96,35 @@ def adapt(sampler: Sampler) -> Parts:
         evidence = f"it has no suitable method {operation}"
         sampler.require(trait, is_observed=operation in shown_operations, evidence=evidence)
     return dataclasses.replace(parts, rejections=_rejections(sampler, parts))
+
+
+def with_zones(parts: OwnParts) -> OwnParts | None:
+    """Return the subject as if it declared `zones`, or None if it cannot take a zone."""
+    zoned = parts if parts.features.zones else _zoned(parts.code, parts.features)
+    return zoned and dataclasses.replace(zoned, rejections=parts.rejections)
+
+
+@functools.cache
+def _zoned(code: Code, features: Features) -> OwnParts | None:
+    shapes = _schedulers if inspect.isclass(code.function) else _functions
+    with contextlib.suppress(MisfitError, FarmError), recorded.recording():
+        for _, parts in shapes(Sampler(code), dataclasses.replace(features, zones=True)):
+            assert isinstance(parts, OwnParts)
+            return parts
+    return None
+
+
+@functools.cache
+def honours_zone(code: Code, features: Features) -> bool:
+    """Return whether a function has a parameter for the zone, and a sample shows its effect."""
+    parts = None if inspect.isclass(code.function) else _zoned(code, features)
+    if parts is None or not any(call.takes("zone") for call in parts.calls.values()):
+        return False
+    after = moment_of(SAMPLE_S, "Asia/Kolkata")
+    with contextlib.suppress(Exception), recorded.recording():  # it may know only UTC
+        found = _time_in(parts.raw_answer("45 * * * *", after), after)
+        return found == after.replace(minute=45, second=0)
+    return False
 
 
 def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.scheduler.checks.due.steps import Steps, When, among
 from fuzzfarm.targets.scheduler.inputs import portable_expressions
@@ -16,7 +16,7 @@ _WHEN: Final = st.tuples(st.sampled_from(("now", *_NAMES)), portable_expressions
 _MOSTLY_NOW: Final = st.just(("now", 0)) | _WHEN
 
 
-class FormerRuns(Steps):
+class FormerRuns(Steps, RuleBasedStateMachine):
     """A machine that changes cron jobs and ticks."""
 
     has_frozen_rules = True

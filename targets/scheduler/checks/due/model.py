@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from typing import ClassVar, Final, NamedTuple
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
+from fuzzfarm.targets.scheduler.checks.cron.bounds import Bounds
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, schedule_of
 from fuzzfarm.targets.scheduler.interface import Features
 
@@ -17,8 +19,6 @@ MOST_MISSED: Final = 100
 """The most due times of one job that a step passes, because a scheduler may run all of them."""
 EARLY_S: Final = 0.01
 """The seconds by which a timer may fire early, because clocks are rounded."""
-_LONGEST_CHANGE: Final = datetime.timedelta(hours=1)
-"""The longest clock change in the zones that are drawn."""
 _HORIZON: Final = datetime.timedelta(days=9 * 366)
 """The span of one search for slots. Two leap days are at most eight years apart."""
 
@@ -32,10 +32,19 @@ class Slot(NamedTuple):
 
 def slots(expression: str, zone: str, features: Features, after_s: float) -> Iterator[Slot]:
     """Yield the slots after a time in order. Those that a clock change affects are optional."""
-    schedule = schedule_of(expression, features)
+    return _slots(schedule_of(expression, features), zone, after_s)
+
+
+def slots_within(bounds: Bounds, zone: str, after_s: float) -> Iterator[Slot]:
+    """Yield the slots of any dialect. Only those of every dialect are required."""
+    for at_s, is_plain in _slots(bounds.possibly, zone, after_s):
+        yield Slot(at_s, is_plain and bounds.surely.due_at(moment_of(at_s, zone)))
+
+
+def _slots(schedule: DueTimes, zone: str, after_s: float) -> Iterator[Slot]:
     after = moment_of(after_s, zone)
     info = None if zone == "UTC" else after.tzinfo
-    margin = _LONGEST_CHANGE if info else datetime.timedelta(0)
+    margin = instants.spread(moment_of(after_s), moment_of(after_s), info)
     low = after.replace(tzinfo=None, fold=0) - margin
     waiting: list[Slot] = []
     for wall in instants.walls_between(schedule, low, low + _HORIZON):
@@ -257,7 +266,7 @@ class CronJob(_SlotJob):
         super().__init__(features, now_s)
         self.expression = expression
         self.zone = zone
-        first = next(self.slots_after(now_s - 60))
+        first = next(self.slots_after(now_s - 60), Slot(math.inf))
         if first.at_s == now_s:
             self.pending.append(Slot(first.at_s, is_required=False))
         self.spare = int(first.at_s < now_s)
@@ -281,6 +290,20 @@ class CronJob(_SlotJob):
         """Allow one further run if the job has just been due."""
         if next(self.slots_after(self.until_s - within_s)).at_s <= self.until_s:
             self.spare += 1
+
+
+class AnyCronJob(CronJob):
+    """A job on which dialects may disagree. `expression` has the fields that they read alike."""
+
+    def __init__(
+        self, meaning: Bounds, expression: str, zone: str, features: Features, now_s: float
+    ) -> None:
+        self._meaning = meaning
+        super().__init__(expression, zone, features, now_s)
+
+    def slots_after(self, after_s: float) -> Iterator[Slot]:
+        """Yield the slots after a time in order."""
+        return slots_within(self._meaning, self.zone, after_s)
 
 
 class OneOffJob(_SlotJob):

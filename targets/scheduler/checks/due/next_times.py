@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import datetime
-from typing import ClassVar, Final
+from collections.abc import Callable
+from typing import Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
@@ -23,7 +24,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.rules import depends_on
 
-_FAR: Final = datetime.timedelta(days=3650)
+FAR: Final = datetime.timedelta(days=3650)
 """A time that is further away, or in the past, may be the code's way to return "never"."""
 
 
@@ -33,10 +34,11 @@ class ValidNextTimes(RuleBasedStateMachine):
     These are all rules of version 0.2, which replay the test cases that it has stored.
     """
 
-    parts: ClassVar[Parts]
+    parts: Parts
 
-    def __init__(self) -> None:
+    def __init__(self, parts: Parts | None = None) -> None:
         super().__init__()
+        self.parts = parts or self.parts
         self.log = Log()
         self.expression = "* * * * *"
         self.zone = "UTC"
@@ -78,7 +80,7 @@ class ValidNextTimes(RuleBasedStateMachine):
         if answer is None or not self.is_right(after, answer):
             expected = next(slots(self.expression, self.zone, self.parts.features, after_s))
             summary = "due: the next time is wrong"
-            if self.needs_zone(after):
+            if self.needs_zone(after, self.is_right):
                 summary += ", but not in UTC"
             violation = Violation(
                 summary,
@@ -107,7 +109,7 @@ class ValidNextTimes(RuleBasedStateMachine):
             return False
         return True
 
-    def needs_zone(self, after: datetime.datetime) -> bool:
+    def needs_zone(self, after: datetime.datetime, is_right: Callable[..., bool]) -> bool:
         """Return whether the answer is right for the same wall-clock time in UTC."""
         if self.zone == "UTC":
             return False
@@ -116,7 +118,7 @@ class ValidNextTimes(RuleBasedStateMachine):
             answer = self.answer(plain)
         except Exception:  # this is a different bug, which other inputs will report
             return False
-        return answer is not None and self.is_right(plain, answer)
+        return answer is not None and is_right(plain, answer)
 
 
 class NextTimes(ValidNextTimes):
@@ -154,7 +156,7 @@ class NextTimes(ValidNextTimes):
             answer = self.answer(after)
         except rejections:
             return  # the violation is for a result that is no time, such as False
-        if answer is None or not after < answer < after + _FAR:
+        if answer is None or not after < answer < after + FAR:
             return
         if invalid_expressions.is_impossible(expression):
             violation = Violation(

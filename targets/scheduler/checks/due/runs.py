@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.scheduler.checks.due.model import OneOffJob
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES, Steps, When, among
@@ -26,7 +26,7 @@ _LENGTHS_S: Final = st.one_of(
 """The strategy for an interval, or for the time until a one-off job is due."""
 
 
-class Runs(Steps):
+class Runs(Steps, RuleBasedStateMachine):
     """A machine that changes jobs and ticks. Time may pass before each step.
 
     Each test case begins by choosing the abilities that it uses. It has every rule and draws every

@@ -6,9 +6,7 @@ import collections
 import contextlib
 import sys
 from collections.abc import Callable, Iterator
-from typing import Any, ClassVar, Final
-
-from hypothesis.stateful import RuleBasedStateMachine
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
@@ -16,7 +14,13 @@ from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.failing_jobs import is_job_error
 from fuzzfarm.targets.scheduler.checks.due.intervals import IntervalJob
 from fuzzfarm.targets.scheduler.checks.due.judging import Judge, WrongRunsError
-from fuzzfarm.targets.scheduler.checks.due.model import MOST_MISSED, CronJob, InvalidJob, OneOffJob
+from fuzzfarm.targets.scheduler.checks.due.model import (
+    MOST_MISSED,
+    CronJob,
+    InvalidJob,
+    Job,
+    OneOffJob,
+)
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
@@ -39,13 +43,14 @@ def among(name: str, names: list[str]) -> str:
     return name if name in names else names[0]
 
 
-class Steps(RuleBasedStateMachine):
-    """A machine without rules. Each step acts on both the subject and the model."""
+class Steps:
+    """The steps of a machine or of a probe. Each acts on both the subject and the model."""
 
-    parts: ClassVar[Parts]
+    parts: Parts
 
-    def __init__(self) -> None:
+    def __init__(self, parts: Parts | None = None) -> None:
         super().__init__()
+        self.parts = parts or self.parts
         self.log = Log()
         self.judge = Judge(self.parts.has_timers)
         self.jobs = self.judge.jobs
@@ -102,8 +107,8 @@ class Steps(RuleBasedStateMachine):
             return now_s
         return known[among(anchor, names)].next_due(now_s) or now_s
 
-    def add_job(self, name: str, expression: str, zone: str) -> None:
-        """Add a cron job."""
+    def add_job(self, name: str, expression: str, zone: str, job: Job | None = None) -> None:
+        """Add a cron job. `job` replaces the usual model."""
         now_s = self.timeline.time()
         portable_expressions.note_features(expression, zone)
         self.log.add("add", now_s, name, expression, zone)
@@ -111,7 +116,7 @@ class Steps(RuleBasedStateMachine):
         if zone != "UTC":
             words += (zone,)
         self._call("add", words, name, expression, moment_of(now_s), zone)
-        self.jobs[name] = CronJob(expression, zone, self.parts.features, now_s)
+        self.jobs[name] = job or CronJob(expression, zone, self.parts.features, now_s)
         self._observe()
 
     def add_interval(self, name: str, interval_s: int) -> None:
@@ -146,22 +151,25 @@ class Steps(RuleBasedStateMachine):
             self.jobs[name] = OneOffJob(due_s, self.parts.features, now_s)
         self._observe()
 
-    def add_invalid(self, name: str, expression: str) -> None:
+    def add_invalid(
+        self, name: str, expression: str, zone: str = "UTC", job: Job | None = None
+    ) -> None:
         """Add a job whose expression the scheduler may reject, now or later."""
-        assert self.parts.rejections is not None
         now_s = self.timeline.time()
-        rejections: tuple[type[Exception], ...] = (RejectionError, *self.parts.rejections)
+        rejections: tuple[type[Exception], ...] = (RejectionError, *(self.parts.rejections or ()))
         if self.parts.features.validates:
             depends_on("validates")
-        self.log.add("add_invalid", now_s, name, expression)
+        self.log.add("add_invalid", now_s, name, expression, zone)
         try:
             now = moment_of(now_s)
-            self._call("add", (name, expression), name, expression, now, "UTC", is_valid=False)
+            self._call("add", (name, expression), name, expression, now, zone, is_valid=False)
         except rejections:
             stories.add(text_of(now_s), "that is rejected")
         else:
             is_impossible = invalid_expressions.is_impossible(expression)
-            self.jobs[name] = InvalidJob(self.parts.features, now_s, is_impossible=is_impossible)
+            self.jobs[name] = job or InvalidJob(
+                self.parts.features, now_s, is_impossible=is_impossible
+            )
             self._rejections = rejections
         self._observe()
 

@@ -1,0 +1,265 @@
+"""The check `expressions`, which demands of any expression what holds in every dialect.
+
+An expression that the check `due` could have drawn gets the exact verdict of that check.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import itertools
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.due.model import AnyCronJob, InvalidJob, Job, slots_within
+from fuzzfarm.targets.scheduler.checks.due.next_times import FAR, NextTimes
+from fuzzfarm.targets.scheduler.checks.due.steps import Steps
+from fuzzfarm.targets.scheduler.checks.next_and_prev import ends_rightly, follow
+from fuzzfarm.targets.scheduler.inputs.invalid_expressions import is_impossible
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
+    moment_of,
+    portable_part,
+    schedule_of,
+    text_of,
+)
+from fuzzfarm.targets.scheduler.inputs.probes import Probe, decode
+from fuzzfarm.targets.scheduler.interface import Features, Question
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts, honours_zone, with_zones
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.rules import depends_on
+
+_FORWARD: Final = ("next", True)
+_SOON_S: Final = 300 * 86_400
+"""The time within which every search must find a match. Some end after a year."""
+_MOST_LISTED: Final = 4
+
+
+class WrongTime(NamedTuple):
+    """The facts about an answer that no dialect gives."""
+
+    actual: datetime.datetime | None
+    right: Sequence[datetime.datetime] = ()
+    """The answers of all dialects, unless there are too many."""
+    lacks_zone: bool = False
+
+
+def check(data: bytes, parts: OwnParts) -> None:
+    """Judge the answers to one input."""
+    if (probe := decode(data)) is not None:
+        judge(*fitted(probe, parts))
+
+
+def fitted(probe: Probe, parts: OwnParts) -> tuple[Probe, OwnParts]:
+    """Return a probe without the syntax and the zone that are not the subject's business."""
+    features = parts.features
+    if parts.rejections is None:  # code that validates nothing relies on its callers
+        plain = portable_part(probe.expression, dataclasses.replace(features, days="either"))
+        probe = probe._replace(expression=plain) if takes_cron(parts) else probe
+    if probe.zone == "UTC" or features.zones:
+        return probe, parts
+    if honours_zone(parts.code, features) and (zoned := with_zones(parts)):
+        return probe._replace(only="advances"), zoned
+    return probe._replace(zone="UTC"), parts
+
+
+def takes_cron(parts: OwnParts) -> bool:
+    """Return whether a subject reads cron expressions at all."""
+    return parts.scheduler is None or "add" in parts.names
+
+
+def is_portable(probe: Probe, features: Features) -> bool:
+    """Return whether the declared features give an expression one meaning."""
+    return portable_part(probe.expression, features) == probe.expression
+
+
+def judge(probe: Probe, parts: OwnParts) -> None:
+    """Raise the failure of a fitted probe, if it has one."""
+    is_plain = is_portable(probe, parts.features)
+    if probe.zone != "UTC" and not probe.only:
+        depends_on("zones")
+    if parts.features.validates and not is_plain:
+        depends_on("validates")
+    if parts.scheduler is not None:
+        _play(probe, parts)
+        return
+    state = NextTimes(parts)
+    state.expression, state.zone = probe.expression, probe.zone
+    if is_plain and not probe.only:
+        state.check(probe.start_s)
+    elif meanings := meanings_of(probe, parts.features):
+        _ask(state, probe, parts, meanings)
+    else:
+        state.check_invalid(probe.start_s, probe.expression)
+
+
+def meanings_of(probe: Probe, features: Features) -> Sequence[Bounds]:
+    """Return the bounds for each order of fields. An invalid or impossible expression has none."""
+    if is_portable(probe, features):
+        schedule = schedule_of(probe.expression, features)
+        return [Bounds(schedule, schedule)]
+    if is_impossible(probe.expression):
+        return []
+    return bounds_of(probe.expression, features.weekday_zero)
+
+
+def _ask(state: NextTimes, probe: Probe, parts: OwnParts, meanings: Sequence[Bounds]) -> None:
+    after = moment_of(probe.start_s, probe.zone)
+    is_plain = is_portable(probe, parts.features)
+    # Code may take further fields for a command. The gate knows better, because it has a base.
+    demands_match = probe.only == "matches" or not (probe.only or probe.expression.count(" ") > 4)
+    rejections: tuple[type[Exception], ...] = (RejectionError,)
+    if not is_plain:
+        rejections += (Violation, *(parts.rejections or (ValueError,)))
+    rules.NEXT_TIME.count()
+    state.log.add("next_invalid", probe.start_s, probe.expression, probe.zone)
+    try:
+        if probe.only == "keeps-zone":
+            _require_zone(probe, parts.raw_answer(probe.expression, after))
+            return
+        answer = state.answer(after)
+    except rejections as error:
+        if isinstance(error, Violation) and error.rule:
+            raise
+        if not demands_match or not (is_plain or _answers_later(state, probe, meanings)):
+            return
+        if isinstance(error, RejectionError):
+            raise rejected(
+                "a valid expression is rejected", repr(probe.expression), error
+            ) from error
+        raise
+    if answer is None or abs(answer - after) > FAR:
+        is_wrong = demands_match and (is_plain or _answers_later(state, probe, meanings))
+    elif answer.timestamp() <= probe.start_s:
+        is_wrong = demands_match or probe.only in ("", "advances")
+    else:
+        is_wrong = demands_match and not _is_right(after, answer, meanings)
+    if is_wrong:
+        raise rules.NEXT_TIME.broken(_wrong_time(state, probe, answer, meanings))
+
+
+def _require_zone(probe: Probe, answer: object) -> None:
+    if isinstance(answer, datetime.datetime) and answer.tzinfo is None:
+        summary = "due: the next time has lost its zone"
+        detail = f"{probe.expression!r} in {probe.zone} gives the naive time {answer}"
+        facts = WrongTime(answer, lacks_zone=True)
+        raise rules.NEXT_TIME.broken(Violation(summary, detail, facts=facts))
+
+
+def _answers_later(state: NextTimes, probe: Probe, meanings: Sequence[Bounds]) -> bool:
+    """Return whether the code finds a near match just before it, and so knows the syntax."""
+    if len(meanings) > 1:
+        return False
+    surely = meanings[0].surely
+    coming = slots_within(Bounds(surely, surely), probe.zone, probe.start_s)
+    due_s = next((slot.at_s for slot in coming if slot.is_required), None)
+    if due_s is None or due_s > probe.start_s + _SOON_S:
+        return False
+    try:
+        answer = state.answer(moment_of(due_s - 1, probe.zone))
+    except Exception:  # it rejects the expression itself
+        return False
+    return answer is not None and answer.timestamp() == due_s
+
+
+def _is_right(
+    after: datetime.datetime, answer: datetime.datetime, meanings: Sequence[Bounds]
+) -> bool:
+    """Return whether an answer is a match in some dialect, and skips no match of all of them."""
+    just_before = datetime.datetime.fromtimestamp(answer.timestamp() - 0.001, after.tzinfo)
+    for bounds in meanings:
+        surely, possibly = (ExpressionVerdict(ACCEPT, schedule=each) for each in bounds)
+        try:
+            follow(Question("", just_before), possibly, (answer,), WIDEST, _FORWARD)
+            ends_rightly(Question("", after), surely, answer, WIDEST, _FORWARD)
+        except Violation:
+            continue
+        return True
+    return False
+
+
+def _right_times(probe: Probe, meanings: Sequence[Bounds]) -> Iterator[datetime.datetime]:
+    for bounds in meanings:
+        for slot in slots_within(bounds, probe.zone, probe.start_s):
+            yield moment_of(slot.at_s, probe.zone)
+            if slot.is_required:
+                break
+
+
+def _wrong_time(
+    state: NextTimes, probe: Probe, answer: datetime.datetime | None, meanings: Sequence[Bounds]
+) -> Violation:
+    """Return the violation, with the key that the check `due` gives to the same bug."""
+    after = moment_of(probe.start_s, probe.zone)
+    coming = [*itertools.islice(_right_times(probe, meanings), _MOST_LISTED + 1)]
+    right = [moment for moment in coming if _is_right(after, moment, meanings)]
+    if len(coming) > _MOST_LISTED:
+        right = []
+    summary = "due: the next time is wrong"
+    if state.needs_zone(after, lambda start, found: _is_right(start, found, meanings)):
+        summary += ", but not in UTC"
+    listed = " or ".join(text_of(moment.timestamp(), probe.zone) for moment in right)
+    violation = Violation(
+        summary,
+        f"{probe.expression!r} after {text_of(probe.start_s, probe.zone)}",
+        expected=listed or "a later time that is the next match in some dialect",
+        actual=answer and text_of(answer.timestamp(), probe.zone),
+        facts=WrongTime(answer, right),
+    )
+    return blamed(state.parts, _suspected(probe, state.parts.features), violation)
+
+
+def _suspected(probe: Probe, features: Features) -> str:
+    """Return the fields to test one by one after a failure. A claim has no work to spare."""
+    return "* * * * *" if probe.only else portable_part(probe.expression, features)
+
+
+def interval_of(probe: Probe, parts: OwnParts) -> tuple[str, int] | None:
+    """Return the operation and the seconds, if a probe stands for another kind of job."""
+    kinds = [kind for kind in ("add_interval", "add_once") if kind in parts.names]
+    found = re.fullmatch(r"@every ([1-9][0-9]*)s", probe.expression)
+    if not kinds or (found is None and takes_cron(parts)):
+        return None
+    seconds = int(found[1]) if found else 60 * len(probe.expression)
+    return kinds[seconds % len(kinds)], seconds
+
+
+def job_of(probe: Probe, features: Features) -> Job:
+    """Return the model of a probe's cron job."""
+    meanings = meanings_of(probe, features)
+    if not meanings or probe.expression.count(" ") > 4:
+        return InvalidJob(features, probe.start_s, is_impossible=is_impossible(probe.expression))
+    (bounds,) = meanings
+    either = dataclasses.replace(features, days="either")
+    if not probe.only and not is_portable(probe, either):  # it may ignore a job that it cannot read
+        bounds = bounds._replace(surely=dataclasses.replace(bounds.surely, months=frozenset()))
+    job = AnyCronJob(bounds, _suspected(probe, features), probe.zone, features, probe.start_s)
+    job.is_judged = probe.only in ("", "matches")
+    return job
+
+
+def _play(probe: Probe, parts: OwnParts) -> None:
+    state = Steps(parts)
+    is_plain = is_portable(probe, parts.features)
+    try:
+        state.create(probe.start_s)
+        match interval_of(probe, parts):
+            case ("add_interval", seconds):
+                state.add_interval("a", seconds)
+            case (_, seconds):
+                state.add_once("a", seconds, probe.zone)
+            case _ if is_plain:
+                job = job_of(probe, parts.features) if probe.only else None
+                state.add_job("a", probe.expression, probe.zone, job)
+            case _:
+                state.add_invalid("a", probe.expression, probe.zone, job_of(probe, parts.features))
+        for when in probe.ticks:
+            state.wait(when)
+            state.run_due()
+    finally:
+        state.teardown()

@@ -1,0 +1,172 @@
+"""Compares two versions of the user's scheduler or function on any expression, in any zone."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import random
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
+from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks import expressions
+from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
+from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
+from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
+from fuzzfarm.targets.scheduler.inputs import examples, probes
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, portable_part, text_of
+from fuzzfarm.targets.scheduler.inputs.probes import Probe, decode
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts, with_zones
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.calls import Ending
+from fuzzfarm.targets.toolkit.claims import Claim
+from fuzzfarm.targets.toolkit.results import RejectionError
+
+_CHECK: Final = "expressions"
+
+
+def _draw(parts: OwnParts, rng: random.Random) -> bytes:
+    data = examples.build(drawing.from_random(rng))
+    probe = decode(data)
+    # Code that validates nothing may search for years if it does not know a term.
+    if probe is None or parts.rejections is not None or rng.random() < 0.5:
+        return data
+    features = dataclasses.replace(parts.features, days="either")
+    return probe._replace(expression=portable_part(probe.expression, features)).encode()
+
+
+def _opened(parts: OwnParts, data: bytes) -> tuple[Probe | None, OwnParts]:
+    """Return the probe in an input, and the subject in a form that takes its zone."""
+    probe = decode(data)
+    if probe is None or probe.zone == "UTC":
+        return probe, parts
+    zoned = with_zones(parts)
+    return (probe, zoned) if zoned else (probe._replace(zone="UTC"), parts)
+
+
+def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
+    probe, parts = _opened(parts, data)
+    if probe is None:
+        return []
+    writer = CallWriter(parts, VariableClock(parts, ClockUse(), probe.start_s))
+    after = moment_of(probe.start_s, probe.zone)
+    steps = []
+    if not any(call.takes("now") for call in parts.calls.values()):
+        steps.append(_clock_step(probe.start_s))
+    if parts.scheduler is None:
+        values = {"expression": probe.expression, "now": after, "zone": probe.zone}
+        with _last_step(steps, writer.next_time(values)) as results:
+            results.append(parts.raw_answer(probe.expression, after))
+        return steps
+    outside = "scheduler  # while it is created, waits or is closed"
+    with _last_step(steps, outside), timeline_of(parts, probe.start_s) as timeline:
+        _play(probe, parts, timeline, writer, steps)
+    return steps
+
+
+@contextlib.contextmanager
+def _last_step(steps: list[Step], line: str) -> Iterator[list[object]]:
+    """Add the step for the exception of a call, or for the result that is put into the list."""
+    results: list[object] = []
+    try:
+        yield results
+    except RejectionError as rejection:
+        steps.append(Step(line, Ending.REJECTION, rejection.error))
+    except Exception as error:  # any failure is the answer
+        steps.append(Step(line, Ending.EXCEPTION, error))
+    else:
+        steps += (Step(line, Ending.RESULT, result) for result in results)
+
+
+def _play(
+    probe: Probe, parts: OwnParts, timeline: Timeline, writer: CallWriter, steps: list[Step]
+) -> None:
+    """Add the steps of a probe's history, up to the first exception."""
+    assert parts.shape is not None, "the subject is a scheduler"
+    now = moment_of(probe.start_s)
+    operation, seconds = expressions.interval_of(probe, parts) or ("add", 0)
+    values = {"name": "a", "expression": probe.expression, "zone": probe.zone, "now": now}
+    values |= {"interval": seconds, "due": moment_of(probe.start_s + seconds, probe.zone)}
+    steps.append(Step(f"scheduler = {writer.creation(values)}"))
+    scheduler = OwnScheduler(parts.shape, timeline)
+    with _last_step(steps, writer.method(operation, values)) as results:
+        parts.code.call(scheduler.bound(operation, **values), time=timeline)
+        results.append(None)  # a new job has no value that two processes share
+    job = expressions.job_of(probe, parts.features)
+    has_counter = parts.has_timers or parts.shape.has_callbacks
+    count = 0
+    for anchor, delay_s in probe.ticks:
+        if steps[-1].ending is not Ending.RESULT:
+            return
+        now_s = timeline.time()
+        due_s = now_s + seconds if seconds else job.next_due(now_s) or now_s
+        wanted_s = (now_s if anchor == "now" else due_s) + delay_s
+        scheduler.wait(max((wanted_s if seconds else job.reachable(wanted_s)) - now_s, 0))
+        job.advance(timeline.time())
+        now = moment_of(timeline.time())
+        if parts.has_timers or not parts.calls["run_due"].takes("now"):
+            steps.append(_clock_step(timeline.time()))
+        if not parts.has_timers:
+            with _last_step(steps, writer.method("run_due", {"now": now})) as results:
+                results.append(scheduler.run_due(now))
+        if steps[-1].ending in (None, Ending.RESULT) and has_counter:
+            count += len(scheduler.take_runs())
+            steps.append(Step("job_a.call_count", Ending.RESULT, count))
+
+
+def _clock_step(at_s: float) -> Step:
+    return Step(f"clock.move_to({text_of(at_s)!r})")
+
+
+def _claims(parts: OwnParts, data: bytes) -> Iterator[Claim]:
+    probe = decode(data)
+    if probe is None:
+        return
+    declarations: tuple[str, ...] = ("zones = true",) if probe.zone != "UTC" else ()
+    if parts.rejections is None and not expressions.is_portable(probe, parts.features):
+        if not _is_well_formed(data) and expressions.takes_cron(parts):
+            return
+        declarations += ("validates = true",)
+    demands = ["matches", "survives"]
+    histories = [probe.ticks[:count] for count in range(1, len(probe.ticks) + 1)]
+    if parts.scheduler is None:
+        demands[1:1] = ["keeps-zone", "advances"] if probe.zone != "UTC" else ["advances"]
+        histories = []
+    for ticks in histories or [()]:
+        for demand in demands:
+            yield Claim(_CHECK, probe._replace(ticks=ticks, only=demand).encode(), declarations)
+
+
+def _smaller(data: bytes) -> Iterator[bytes]:
+    if (probe := decode(data)) is not None:
+        yield from map(Probe.encode, probes.simpler(probe))
+
+
+def _smaller_claims(claim: Claim) -> Iterator[Claim]:
+    for data in _smaller(claim.data):
+        declarations = claim.declarations
+        if b"\nzone UTC\n" in data and b"\nonly keeps-zone\n" not in data:
+            declarations = tuple(line for line in declarations if line != "zones = true")
+        yield Claim(claim.check, data, declarations)
+
+
+def _is_well_formed(data: bytes) -> bool:
+    probe = decode(data)
+    return probe is not None and probes.is_well_formed(probe)
+
+
+COMPARISON: Final = Comparison(
+    examples=lambda _parts: examples.examples(_CHECK),
+    draw=_draw,
+    mutate=lambda _parts, data, words, rng: examples.mutated(data, words, rng),
+    of_stored=lambda _parts, data: data if decode(data) else None,
+    send=_send,
+    claims=_claims,
+    smaller_claims=_smaller_claims,
+    smaller=_smaller,
+    is_well_formed=_is_well_formed,
+    cost=5,
+)
