@@ -37,9 +37,10 @@ def compared(
     confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))
     twins = _twins(findings, confirmed, options)
     names = sorted({*crashes.unaccepted}.difference(excused, twins))
+    undecided = [name for name in confirmed if name not in findings.regressions]
     comparison = options.compare_with_base(
         [_failing(findings, name) for name in names],
-        [*_repeats(findings, confirmed, options), *_expected(findings)],
+        [*_repeats(findings, undecided, options), *_expected(findings)],
     )
     yield from ((job, Noticed(text)) for job, text in comparison.notices)
     for name in comparison.new:

@@ -145,10 +145,13 @@ def not_tested(
             source(job, totals.failures) for source in (findings.unconfirmed, fallback.unremedied)
         )
         lanes = slots.lanes()[job.selected.name]
+        is_blind = totals.is_blind and not totals.edges and not job.uninstrumented
+        # An application may be an instance of a package's class. Its responses show that it ran.
+        is_wrapped = job.selected.subject.is_application and job.selected.subject.described is None
         facts = health.HealthFacts(
             executions=totals.executions - totals.repeated,
             refusal=refusal,
-            is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
+            is_blind=is_blind and not is_wrapped,
             instrument=job.selected.subject.instrument,
             unreached=_unreached(running),
             starved_s=totals.starved_working_s,

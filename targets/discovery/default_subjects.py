@@ -37,6 +37,11 @@ class Entry:
         """Whether the entry names a function, a class or a program."""
         return ":" in self.subject and "://" not in self.subject
 
+    @property
+    def is_application(self) -> bool:
+        """Whether the entry names a web application of the project."""
+        return self.subject.startswith(("wsgi://", "asgi://"))
+
 
 def entries() -> dict[str, list[Entry]]:
     """Return the well-formed entries by target. `lost_subjects` finds the others."""

@@ -52,7 +52,7 @@ def broken_targets(registry: Registry, selections: Sequence[str] = ()) -> list[B
 
 
 def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
-    """Return the built-in targets whose default subject is a function or class of the project.
+    """Return the built-in targets whose default subject is the project's own code.
 
     Report the mistakes in the table that selecting those targets would not meet.
     """
@@ -62,7 +62,7 @@ def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
     for name, entries in default_subjects.entries().items():
         if name not in registry.found:
             continue
-        if any(entry.is_code for entry in entries):
+        if any(entry.is_code or entry.is_application for entry in entries):
             names.append(name)
         elif entries:  # `mylib.parse` for `mylib:parse` looks like the name of a built-in subject
             check_defaults(registry.found[name], entries, registry)

@@ -10,6 +10,8 @@ from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
 PATHS: Final = Inputs("paths", grammar="fuzzfarm.targets.path.inputs.grammar:PATHS")
+ATTACHED: Final = ("wsgi", "asgi", "tcp", "server")
+"""The user's own servers, whose files are unknown."""
 RULED: Final = ("reference", "cherrypy")
 KNOWN_FILES: Final = (
     "reference",
@@ -188,7 +190,7 @@ TARGET = Target(
             check="fuzzfarm.targets.path.checks.serve:check",
             summary="plain requests get exactly the requested file or range",
             grammar=GRAMMAR,
-            subjects=(*KNOWN_FILES, CODE),
+            subjects=(*KNOWN_FILES, *ATTACHED, CODE),
             weight=2.0,
             sensitive=True,
         ),
@@ -202,7 +204,7 @@ TARGET = Target(
             check="fuzzfarm.targets.path.checks.linear:check",
             summary="response time grows at most linearly with the length of the request",
             grammar=GRAMMAR,
-            subjects=(*KNOWN_FILES, "wsgi", "asgi", "tcp", "server"),
+            subjects=(*KNOWN_FILES, *ATTACHED),
             seeds="linear",
             max_size_bytes=1024,
             timeout_s=20.0,

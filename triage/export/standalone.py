@@ -31,7 +31,7 @@ from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.targets.toolkit import contracts, input_sequences, notes
+from fuzzfarm.targets.toolkit import claims, contracts, input_sequences, notes
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.triage.export import (
     function_calls,
@@ -115,7 +115,7 @@ def _of_suite(case: ExportCase) -> str:
 def _with_copied_code(case: ExportCase, closure: Closure) -> str:
     """Return a test file that includes the code of the closure."""
     crash = case.crash
-    *before, last = input_sequences.split(crash.data)
+    *before, last = input_sequences.split(claims.decode(crash.data)[0])
     constants = (
         {} if case.examples or (case.call and not case.detector) else {"DATA": of_bytes(last)}
     )
@@ -175,6 +175,7 @@ def _subject_settings(case: ExportCase) -> str:
     settings = case.subject.described.settings if case.subject.described else {}
     contract = Contract.of(settings).before(stored_contracts.of_crash(case.crash))
     settings = {**settings, contracts.SETTING: contract.to_record()}
+    settings = contracts.with_declarations(settings, claims.decode(case.crash.data)[1])
     keys = ("module", "qualname", "own", "allow", "only-allow", "django", contracts.SETTING)
     return pprint.pformat({key: settings[key] for key in keys if settings.get(key)}, width=90)
 

@@ -39,7 +39,7 @@ TITLES: Final = {
 }
 _IMPORTS: Final = ("import ", "from ")
 _FOLDER_SETUP: Final = ("root = ", "(root / ")
-_WITHOUT_ROOT: Final = re.compile(r"str\((.+?)\)\.replace\(str\(root\), '<root>'\)")
+_WITHOUT_ROOT: Final = re.compile(r"^str\((.+)\)\.replace\(str\(root\), '<root>'\)")
 
 
 def example_of(program: Program, found: Confirmed) -> DiffExample:
@@ -102,7 +102,7 @@ def one_line(example: DiffExample) -> str:
 def calls_in(code: Sequence[str]) -> str:
     """Return some lines as one, without the imports and the set-up of a folder."""
     lines = (line.strip() for line in code if not line.startswith((*_IMPORTS, *_FOLDER_SETUP)))
-    return _WITHOUT_ROOT.sub(r"\1", "; ".join(lines))
+    return "; ".join(_WITHOUT_ROOT.sub(r"\1", line) for line in lines)
 
 
 def _is_short(snapshot: Any) -> bool:

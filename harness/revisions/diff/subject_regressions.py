@@ -12,12 +12,14 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.revisions.diff.subject_search import Search
-from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, Verdict, source_of
+from fuzzfarm.harness.workers.protocol.comparisons import VALID, WIDE, Operation, Verdict, data_of, key_of, source_of
 
 WORK: Final = 14_000_000
 """The counted work for judging and reducing, with the usual budget."""
 MOST_REDUCED: Final = 6
 """The number of claims with one failure that are reduced, unless one of them is a regression."""
+MOST_OF_RULE: Final = 2
+"""The number of regressions for one rule. Further ones are mostly other symptoms of one bug."""
 SLOW_FACTOR: Final = 50
 """The factor by which an input's work must have grown, so that its replay looks for a hang."""
 MOST_FATAL: Final = 3
@@ -38,6 +40,8 @@ class Regressions:
     _work: int = 0
     _settled: set[str] = dataclasses.field(default_factory=set)
     _reduced: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    _of_rule: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    _broken: set[str] = dataclasses.field(default_factory=set)
     _judged: set[str] = dataclasses.field(default_factory=set)
 
     def find(self) -> None:
@@ -69,7 +73,10 @@ class Regressions:
         return [claim for claim in claims if self.is_selected(source_of(claim))]
 
     def _judge(self, key: str) -> None:
-        claims = [claim for claim in self._claims_of(key) if claim not in self._judged]
+        claims = self._claims_of(key)
+        if not self._broken.isdisjoint(claims):
+            self.explained.add(key)
+        claims = [claim for claim in claims if claim not in self._judged]
         self._judged.update(claims)
         replies = self.search.now.ask(Operation.VERDICT, claims)
         verdicts = [self._charged(reply) for reply in replies]
@@ -77,17 +84,21 @@ class Regressions:
             failure = verdict.failure
             if not failure or not self._holds_on_base(claim):
                 continue
+            if self._of_rule[verdict.rule] >= MOST_OF_RULE:
+                self._settled.add(failure)
             if failure not in self._settled and self._reduced[failure] < MOST_REDUCED:
                 self._reduced[failure] += 1
-                self._reduce(claim, failure)
+                self._reduce(claim, verdict)
             if failure in self._settled:
-                self.explained.add(key)
+                self.explained.update((key, key_of(VALID, data_of(key))))
+                self._broken.add(claim)
 
-    def _reduce(self, claim: str, failure: str) -> None:
+    def _reduce(self, claim: str, verdict: Verdict) -> None:
         reduced, work = self.search.now.ask_one(Operation.REDUCED, claim) or (claim, 0)
         self._work += work
         if self._holds_on_base(reduced):
-            self._settled.add(failure)
+            self._settled.add(verdict.failure)
+            self._of_rule[verdict.rule] += 1
             if reduced not in self.claims:
                 self.claims.append(reduced)
 

@@ -23,7 +23,7 @@ from fuzzfarm.harness.revisions.versions import Base, Pair
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.targets.discovery import harness_arguments, ignored
+from fuzzfarm.targets.discovery import default_subjects, harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Mistake, Registry, as_one_error, discover
@@ -34,6 +34,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.kinds import spelled
 
 
 class Gate:
@@ -151,7 +152,8 @@ class Gate:
                 try:
                     jobs += make_jobs(part.selections, self._registry, home, (), 1)[0]
                 except FarmError as error:
-                    self._failed[part] = error
+                    if not _has_other_target(part.name):
+                        self._failed[part] = error
         return jobs
 
     def _narrowed(self, choice: Choice, code: ChangedCode) -> Choice:
@@ -193,6 +195,8 @@ class Gate:
     def _is_required(self, job: Job, error: str) -> bool:
         """Return whether the gate has no verdict without a discovered job that cannot be loaded."""
         if job.name in self.added:
+            if _has_other_target(spelled(job.selected.subject_name).argument):
+                return False
             self._warn(f"to pass without this application, add its name to {ignored.SETTING}")
             return True
         return base_commit.has_broken(self._changes, job, error, self._deadline_s)
@@ -250,9 +254,17 @@ def _built_in_targets(registry: Registry, changes: Changes) -> tuple[str, ...]:
     )
 
 
+def _has_other_target(application: str) -> bool:
+    """Return whether the settings name an application as the subject of a target such as `path`."""
+    entries = (entry for own in default_subjects.entries().values() for entry in own)
+    names = (entry.subject.partition("://")[2] for entry in entries if entry.is_application)
+    return application.partition("?")[0] in names
+
+
 def _is_own(job: Job) -> bool:
     """Return whether a job that was selected by default tests the project's own code."""
-    return job.is_reference or job.engine.capabilities.tests_project or job.selected.is_users
+    is_users = job.selected.is_users or job.selected.subject.is_application
+    return job.is_reference or job.engine.capabilities.tests_project or is_users
 
 
 def _runs_in_worker(job: Job) -> bool:

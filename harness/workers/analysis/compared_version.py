@@ -17,7 +17,9 @@ import math
 import os
 import pathlib
 import random
+import re
 import signal
+import tempfile
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
@@ -295,6 +297,7 @@ def _claim_in(key: str) -> Claim:
 
 
 def _digest(written: Sequence[WrittenCall]) -> str:
-    """Return the digest of some answers, without the wording of their errors."""
+    """Return the digest of some answers, without temporary folders and the wording of errors."""
     answers = [(call.outcome.status, call.outcome.errors, call.outcome.result) for call in written]
-    return hashlib.blake2b(ascii(answers).encode(), digest_size=8).hexdigest() if answers else ""
+    text = re.sub(rf"{re.escape(tempfile.gettempdir())}/[\w-]+", "", ascii(answers))
+    return hashlib.blake2b(text.encode(), digest_size=8).hexdigest() if answers else ""

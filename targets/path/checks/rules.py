@@ -1,4 +1,4 @@
-"""The rules for every resolver of paths."""
+"""The rules for every resolver of paths, and for the ranges of a user's server."""
 
 from __future__ import annotations
 
@@ -35,6 +35,11 @@ FINDS: Final = Rule(
 )
 REFUSES: Final = Rule(
     "refuses", "A URL of a declared kind is rejected.", _DECLARED, needs=("refuses",)
+)
+RANGES: Final = Rule(
+    "ranges",
+    "A server's partial response is that part of its whole response.",
+    "RFC 9110, section 14",
 )
 CANONICAL: Final = Rule(
     "canonical",

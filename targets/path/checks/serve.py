@@ -11,7 +11,7 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.checks import file_headers, preconditions, ranges, right_file, rules
+from fuzzfarm.targets.path.checks import file_headers, own_ranges, preconditions, ranges, right_file, rules
 from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
@@ -31,6 +31,10 @@ def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation if a plain request does not get the expected response."""
     if isinstance(server, ResolverSubject):
         right_file.require_served(data, server)
+        return
+    if not server.mounts:  # the content of a user's server is unknown
+        with server.watch(), server.monitor.execution():
+            own_ranges.require_ranges(server.parse(data), server)
         return
     request = server.parse(data)
     wanted = ordinary(request, server)

@@ -51,6 +51,8 @@ class ResponseMonitor:
         self._streak = 0
         self.canaries: str | None = ""
         """Why the canaries cannot be reached, "" if they can, or None if that is unknown."""
+        self.files: list[bytes] | None = None
+        """The targets of some files for which the server has ranges, once they were looked for."""
         self.links_declaration = ""
         """The settings that would let `contain` check symbolic links, or "" if none are lacking."""
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.inputs.spellings import TYPES
 from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
 
 _OUTSIDE: Final = ("", "secret.txt", "secret", "secret/", "www_private/secret.txt", "zone.txt")
@@ -62,6 +63,7 @@ def _escapes() -> Iterator[str]:
         yield from (f"{start}../{name}" for start in _STARTS)
         yield from (f"{start}{{base}}/{name}" for start in ("", "/", "//", "/docs/"))
         yield from (f"/{{base%}}%2f{name}", f"/{{base}}/www/../{name}")
+    yield from (f"/../secret.{ending.decode()}" for ending in TYPES)
     for parent, separator in itertools.product(_PARENTS, _SEPARATORS):
         yield f"/{parent}{separator}secret.txt"
     for link in LINKS:

@@ -21,6 +21,7 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_PIECES: Final = 64
 ATTEMPTS: Final = 5
+_TYPE: Final = re.compile(rb"\*?\.([A-Za-z0-9]{1,12})")
 _FIRST_LINE: Final = re.compile(rb"(?:([A-Z]{1,16}) )?([^\n]*)")
 
 
@@ -98,6 +99,8 @@ def _request(method: bytes, target: bytes, headers: list[bytes]) -> bytes:
 
 def _target(draw: Draw) -> bytes:
     target = draw.choice(BUILDERS)(draw)
+    if b"secret.txt" in target and draw.chance(0.3):
+        target = _retype(draw, target)
     if draw.chance(0.12):
         target += draw.choice(words.ODDITIES)
     if draw.chance(0.12):
@@ -365,6 +368,13 @@ def _insert_oddity(draw: Draw, target: bytes) -> bytes:
     known = vocabulary.words()
     word = draw.choice(words.ODDITIES) if not known or draw.chance(0.8) else draw.choice(known)
     return target[:at] + word.replace(b"\n", b"%0a") + target[at:]
+
+
+def _retype(draw: Draw, target: bytes) -> bytes:
+    """Request another type of file next to the root, which the site then gets."""
+    known = [found[1] for found in map(_TYPE.fullmatch, vocabulary.words()) if found]
+    ending = draw.choice(known if known and draw.chance(0.5) else words.TYPES)
+    return target.replace(b"secret.txt", b"secret." + ending)
 
 
 def _append(draw: Draw, target: bytes) -> bytes:

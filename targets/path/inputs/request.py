@@ -86,6 +86,8 @@ def parse(data: bytes, site: Site | None = None) -> Request:
     if site is not None and _SITE_NAME in target:
         # Comparisons teach a worker the folder of its own site, but a replay has another one.
         target = _OTHER_SITE.sub(lambda _: BASE, target)
+    if site is not None and b"secret." in target:
+        site.plant_named_in(target)
     if site is not None and b"{base" in target:
         base = bytes(site.base)
         target = target.replace(BASE, base).replace(BASE_ENCODED, base.replace(b"/", b"%2f"))

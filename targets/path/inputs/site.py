@@ -6,7 +6,7 @@ Each process creates the site in its own folder.
 <base>/www/           root of the mounts that must not follow symbolic links out of it
        pub/           root of the mounts that may follow symbolic links
        www_private/   sibling whose name starts with the root's name; also pub_private/
-       secret.txt     file next to the roots; secret/ is a directory with an index
+       secret.txt     file next to the roots, also of other types; secret/ has an index
        beyond/        target of the links in www/, which is forbidden
        linked/        target of the links in pub/, which is allowed
        sites/         one directory per host, for the reference
@@ -21,6 +21,7 @@ import functools
 import gzip
 import os
 import pathlib
+import re
 import socket
 from collections.abc import Mapping
 from typing import Final
@@ -117,6 +118,7 @@ LINKS: Final = {
 """The symbolic links in both roots and their targets. `out` is `beyond` or `linked`."""
 HOSTS: Final = ("a.example", "b.example", "c.example")
 """The hosts that have their own directory. The last host's directory is a symbolic link."""
+_TYPED_SECRET: Final = re.compile(rb"secret(?:\.[A-Za-z0-9]{1,12}){1,2}")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -139,6 +141,17 @@ class Site:
     def sites(self) -> pathlib.Path:
         """The directory that contains one directory per host."""
         return self.base / "sites"
+
+    def plant_named_in(self, target: bytes) -> None:
+        """Create each file `secret.TYPE` next to the roots that a request names.
+
+        Code often treats some type of file apart, and no list could have them all.
+        """
+        for name in map(bytes.decode, _TYPED_SECRET.findall(target)):
+            if name != "secret.txt" and not (self.base / name).exists():
+                with contextlib.suppress(OSError):  # a server's site may be read-only by now
+                    (self.base / name).write_bytes(MARKERS["secret.txt"] * 40)
+                    (self.base / name).chmod(0o644)
 
 
 @functools.cache

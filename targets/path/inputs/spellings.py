@@ -27,6 +27,11 @@ OUTSIDE: Final = (
     b"sites/a.example/who.txt", b"", b"etc/passwd",
 )  # fmt: skip
 """Paths relative to the directory that contains the roots."""
+TYPES: Final = (
+    b"php", b"html", b"js", b"css", b"json", b"png", b"svg", b"xml", b"md", b"pdf", b"py", b"cgi",
+    b"jsp", b"aspx", b"sh", b"map", b"wasm", b"woff2", b"mp4", b"zip", b"txt.gz", b"js.br", b"PHP",
+)  # fmt: skip
+"""The usual types of files. The words of the code under test supply others."""
 CANARIES: Final = (b"secret.txt", b"secret.txt", b"secret/secret.txt", b"pub_private/secret.txt")
 """The paths of the marked files that lie around every root, including a user's own."""
 JOINTS: Final = (b"..", b"../", b"_private/", b"_private", b";", b"/.", b"%00", b"?", b".")

@@ -130,7 +130,9 @@ def _outcome(code: Code, call: Call, root: str) -> ProgramOutcome:
         assert isinstance(call.value, Exception), "a call that does not return raises"
         message = outcomes.message_of(call.value)
         names = [kind.__name__ for kind in type(call.value).__mro__]
-        return ProgramOutcome(status, 0, names, message.replace(root or _ROOT, _ROOT))
+        if root:
+            message = message.replace(root, _ROOT).replace(os.path.split(root)[0], f"{_ROOT}/..")
+        return ProgramOutcome(status, 0, names, message)
     own = tuple(f"{name}." for name in code.modules)
     try:
         value = str(call.value).replace(root, _ROOT) if root else call.value
