@@ -302,6 +302,12 @@ class Job:
         return self.selected.found.corpus / self.inputs.seeds
 
     @property
+    def has_examples(self) -> bool:
+        """Whether the job begins with inputs that its target has for the user's code."""
+        has_some = self.selected.subject.examples is not None and self.lane == 1
+        return has_some and not self.usual_engine.inputs.is_choices
+
+    @property
     def examples(self) -> tuple[pathlib.Path, ...]:
         """The folder of the seeds that the target generates for the user's code, if it has one."""
         examples = self.selected.subject.examples

@@ -15,23 +15,50 @@ from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 
 MOST_DETAIL: Final = 400
 MOST_CALLS: Final = 5
+MOST_HARMFUL: Final = 4
 MOST_WORDS: Final = 2
 """The number of words of one feature that get a line each."""
 
 
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
-    """Yield a table for each subject that has news."""
+    """Yield the possible security bugs of the subjects, and a table for each that has news."""
+    for contract in contracts:
+        title = (
+            f"possible security bugs of {short_form(contract.subject)}, unless they are intended"
+        )
+        yield from _table(title, [*_harmful(contract, is_verbose=is_verbose)])
     for contract in contracts:
         is_whole = is_verbose or bool(contract.saved_in)
-        rows = list(_rows(contract, is_whole=is_whole, folds=not is_verbose))
-        if rows:
-            yield f"the contract of {short_form(contract.subject)}"
-        for label, text in rows:
-            start = f"  {label:<10} "
-            indent = " " * (len(start) + 2)
-            yield from textwrap.wrap(
-                start + text, WIDTH, subsequent_indent=indent, break_on_hyphens=False
-            )
+        others = tuple(result for result in contract.features if not _is_harmful(result))
+        rows = _rows(contract._replace(features=others), is_whole=is_whole, folds=not is_verbose)
+        yield from _table(f"the contract of {short_form(contract.subject)}", [*rows])
+
+
+def _table(title: str, rows: Sequence[tuple[str, str]]) -> Iterator[str]:
+    if rows:
+        yield title
+    for label, text in rows:
+        start = f"  {label:<10} "
+        indent = " " * (len(start) + 2)
+        yield from textwrap.wrap(
+            start + text, WIDTH, subsequent_indent=indent, break_on_hyphens=False
+        )
+
+
+def _is_harmful(result: FeatureResult) -> bool:
+    return result["verdict"] == Holding.DIFFERS and result.get("may_be_security_bug", False)
+
+
+def _harmful(contract: ContractChecked, *, is_verbose: bool) -> Iterator[tuple[str, str]]:
+    """Yield the rows for the differences that may leak data. The first ones show their call."""
+    results = [result for result in contract.features if _is_harmful(result)]
+    if not (is_verbose or contract.saved_in):
+        results = [result for result in results if result["declaration"] in contract.changed]
+    most = len(results) if is_verbose else MOST_HARMFUL
+    for result in results[:most]:
+        yield Holding.DIFFERS, f"{result['declaration']}: {_cut(result['detail'])}"
+    if results[most:]:
+        yield Holding.DIFFERS, f"{_joined(results[most:])}; -v shows a call for each"
 
 
 def comparison(contract: ContractChecked) -> Iterator[str]:

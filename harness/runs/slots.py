@@ -30,6 +30,8 @@ USEFUL_S = 0.5
 """The minimum fuzzing time, in seconds, for which it is worth starting a job."""
 LONGEST_NAME = 240
 """The length at which the name of a job's folder is cut. File systems allow 255 bytes."""
+EXAMPLES_SHARE = 0.5
+"""The share of the budget after which fixed examples have no priority."""
 MARGIN = 1.5
 """The factor by which the next subject's import may be slower than the slowest one so far."""
 
@@ -169,22 +171,36 @@ class Slots:
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
         # Where each job ends after a fixed count, time slices would only keep servers waiting.
         crowded = len(waiting) > slots and self._options.mode.shares_slots
+        owing = self._owing_examples(waiting)
         for index in self.active():
             running = self.jobs[index]
             if running.is_retiring or not running.job.engine.capabilities.can_pause:
                 continue
             surplus = len(self.active()) > slots
             over = index in self.suspended or (crowded and self.turns.is_over(index))
+            over |= index not in owing and not owing.issubset(self.active())
             if (surplus or over) and running.ready and running.has_worked and running.worker:
                 running.worker.pause()
                 self.turns.end(index, running.discovered)
         active = self.active()
         while len(active) < slots:
-            index_next = self.turns.next([index for index in waiting if index not in active])
+            idle = [index for index in waiting if index not in active]
+            index_next = self.turns.next([index for index in idle if index in owing] or idle)
             if index_next is None:
                 return
             self._start_or_resume(index_next)
             active.append(index_next)
+
+    def _owing_examples(self, indexes: Sequence[int]) -> set[int]:
+        """Return the jobs whose fixed examples come before the mutations of any other job."""
+        # Examples that never end must leave the other jobs time to test anything.
+        if self.passed_s() > EXAMPLES_SHARE * self.budget_s:
+            return set()
+        return {
+            index
+            for index in indexes
+            if self.jobs[index].job.has_examples and not self.jobs[index].totals.has_run_examples
+        }
 
     def _is_worth_it(self, index: int, left_s: float) -> bool:
         """Return whether the job has started, or could still do useful work in the time left."""

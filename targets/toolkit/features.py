@@ -10,7 +10,7 @@ import dataclasses
 import enum
 import json
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any, Final, TypedDict, TypeVar
+from typing import Any, Final, NotRequired, TypedDict, TypeVar
 
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -37,6 +37,8 @@ class FeatureResult(TypedDict):
     """The number of test cases that the feature has made a difference to."""
     detail: str
     """The counterexample, or the reason why it is undecided."""
+    may_be_security_bug: NotRequired[bool]
+    """Whether the counterexample breaks a rule whose harm is one to security."""
 
 
 def held(results: Iterable[FeatureResult]) -> list[str]:

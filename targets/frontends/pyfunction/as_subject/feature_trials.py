@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 from fuzzfarm.targets.toolkit.kinds import Check, Fuzz, Machine, Property, Subject, Target
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 MACHINE_COST: Final = 10
 """The number of inputs that take about as long as one test case of a machine."""
@@ -191,6 +192,9 @@ class FeatureTrials:
             self._settle(line, Holding.UNDECIDED, cases, features.BLOCKED)
         else:
             self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
+            rule = error.broken if isinstance(error, Violation) else None
+            if isinstance(rule, Rule) and rule.severity is Severity.SECURITY:
+                self.results[line]["may_be_security_bug"] = True
         return True
 
 
