@@ -10,6 +10,7 @@ from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.inputs import catalog, kinds
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import Statement, look_up
+from fuzzfarm.targets.mysql.inputs.spelling import PLAIN
 from fuzzfarm.targets.mysql.interface import Features, Parts
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -26,6 +27,7 @@ _CALLED: Final = {
     **dict.fromkeys(kinds.HARMFUL, "a query whose second statement writes"),
 }
 """The subjects of the messages, and so of the crash keys. All other kinds share one."""
+_SELECT_IS_NO_READ: Final = f"classify: {_CALLED[Kind.SELECT]} counts as no read"
 _ONLY_WORDS: Final = re.compile(
     r"(?i)(?:select|insert|update|delete|show|begin|start|commit|rollback)\b[a-z0-9 *,=()]*",
     re.ASCII,
@@ -48,6 +50,8 @@ class Mislabelled(NamedTuple):
 
     text: str
     owed: Owed
+    kind: Kind | None = None
+    """The kind that the input has stated, if any."""
 
 
 class _Demand(NamedTuple):
@@ -55,12 +59,18 @@ class _Demand(NamedTuple):
     is_read: bool
 
 
-def require(text: str, parts: Parts) -> None:
-    """Raise Violation if the label contradicts the statement's kind or a declared feature."""
+def require(text: str, parts: Parts, kind: Kind | None = None) -> None:
+    """Raise Violation if the label contradicts the statement's kind or a declared feature.
+
+    Without a kind, the statement is looked up in the catalog.
+    """
     assert parts.label is not None
     note("statement", text)
     attempts.record(text)
     label = parts.label(text)
+    if kind is not None:
+        _require_kind(text, kind, label, parts)
+        return
     if (statement := look_up(text)) is None:
         rules.WRITES.excuse("not-in-catalog")
     elif (demand := _demand(statement, parts.features)) is None:
@@ -78,6 +88,27 @@ def require(text: str, parts: Parts) -> None:
                 )
     _require_distinct(text, label, parts)
     _require_any_case(text, label, parts)
+
+
+def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
+    """Judge a write, or a statement that the base of a change has classified correctly."""
+    assert parts.label is not None
+    is_read = kind in kinds.PLAIN_QUERIES
+    rule = rules.READS if is_read else rules.WRITES
+    # A guard may allow all locks, but a router that looks for them must not miss one.
+    allows_lock = kind in kinds.LOCKING and parts.label(PLAIN[kind][0]) == parts.read_label
+    if allows_lock or kind in (parts.features.non_reads if is_read else parts.features.reads):
+        rule.excuse("not-declared")
+        return
+    with rule:
+        if (label == parts.read_label) != is_read:
+            summary = f"classify: {_CALLED.get(kind, 'a write')} counts as a read"
+            raise Violation(
+                _SELECT_IS_NO_READ if is_read else summary,
+                shown(text),
+                actual=label,
+                facts=Mislabelled(text, Owed.READ if is_read else Owed.NO_READ, kind),
+            )
 
 
 def _require_layout(statement: Statement, parts: Parts) -> None:
@@ -156,7 +187,7 @@ def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> 
     elif statement.has_inner_comment and is_right(statement.plain):
         return "classify: a comment makes a statement count as a read"
     if demand.is_read and statement.kind is Kind.SELECT:
-        return f"classify: {_CALLED[Kind.SELECT]} counts as no read"
+        return _SELECT_IS_NO_READ
     if demand.is_read:
         return "classify: a declared read counts as no read"
     return f"classify: {_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.mysql.checks import labels, reading, statement_ids
-from fuzzfarm.targets.mysql.inputs import framing
+from fuzzfarm.targets.mysql.inputs import framing, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import PREPARE, QUERY
 from fuzzfarm.targets.mysql.interface import Parts
@@ -15,16 +15,17 @@ def require(data: bytes, parts: Parts) -> None:
         reading.require(data, parts)
     if parts.statement_id is None and parts.label is None:
         return
-    for payload in payloads_of(data):
+    payloads = payloads_of(data)
+    for payload in payloads:
         if parts.statement_id is not None:
             statement_ids.require(payload, parts)
         if parts.label is not None and (text := statement_in(payload)) is not None:
-            labels.require(text, parts)
+            labels.require(text, parts, wide_statements.kind_in(payloads))
 
 
 def payloads_of(data: bytes) -> list[bytes]:
     """Return the payloads of an input, of which the last may be truncated."""
-    packets, rest = framing.split(framing.wire(data))
+    packets, rest = framing.split(framing.wire(data, grows_large=False))
     payloads = [packet.payload for packet in packets]
     if len(rest) > HEADER_BYTES:
         payloads.append(rest[HEADER_BYTES:])

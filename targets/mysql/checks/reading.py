@@ -52,10 +52,10 @@ def require(data: bytes, parts: Parts) -> None:
             continue
         packets, rest = framing.split(stream)
         # The numberings differ only in their numbers, so one of them is enough to try chunks.
-        cuttings: Iterable[list[bytes]] = [[stream]]
+        ways: Iterable[list[bytes]] = [[stream]]
         if not is_whole and not previous:
-            cuttings = _cuttings(stream)
-        for chunks in cuttings:
+            ways = cuttings(stream)
+        for chunks in ways:
             note("sent", chunks)
             attempts.record(chunks)
             _require_reading(chunks, packets, rest, parts)
@@ -83,7 +83,7 @@ def _require_reading(
     _require_rejection(packets, reading, parts)
 
 
-def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
+def cuttings(stream: bytes) -> Iterator[list[bytes]]:
     """Yield the stream in one piece, and in chunks whose size depends on its content."""
     yield [stream]
     size = max(1 + zlib.crc32(stream[:64]) % 7, len(stream) // _USUAL_CHUNKS)

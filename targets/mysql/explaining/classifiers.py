@@ -11,8 +11,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.mysql.checks import classify, labels
 from fuzzfarm.targets.mysql.checks.labels import UNKNOWN, Mislabelled, Owed
 from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
-from fuzzfarm.targets.mysql.explaining import statements
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, summary_of
+from fuzzfarm.targets.mysql.explaining import known_kinds, statements
+from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, summary_of
 from fuzzfarm.targets.mysql.inputs import kinds
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import look_up
@@ -81,6 +81,8 @@ def assess(failed: FailedCase) -> Assessment:
     """Classify a statement by the catalog. It convinces most in its plain spelling."""
     texts = [failed.data.decode("utf-8", "replace")]
     if isinstance(failed.facts, Mislabelled):
+        if failed.facts.kind is not None:
+            return Assessment(InputClass.VALID)
         texts = [failed.facts.text]
     elif failed.subject.takes_commands:
         found = map(statement_in, payloads_of(failed.data))
@@ -110,7 +112,29 @@ def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanat
     calls = _Calls(spelling.function, setting, call, read_source, comparable)
     if not isinstance(failed.attempt, str):
         return Explanation(function=spelling.function)
+    if isinstance(failed.facts, Mislabelled) and failed.facts.kind is not None:
+        return _for_kind(failed, (failed.facts.text, failed.facts.kind), calls, parts)
     return _explained(failed, failed.attempt, calls, lambda text: labels.require(text, parts))
+
+
+def _for_kind(
+    failed: FailedCase, case: tuple[str, Kind], calls: _Calls, parts: Parts
+) -> Explanation:
+    """Explain a statement whose input has stated its kind."""
+
+    def fails(other: tuple[str, Kind]) -> bool:
+        return is_alike(error_of(labels.require, other[0], parts, other[1]), failed.error)
+
+    text, kind = reduced(case, known_kinds.simpler_alike, fails)
+    facts = Mislabelled(text, Owed.READ if kind in kinds.PLAIN_QUERIES else Owed.NO_READ, kind)
+    expected, script = _for_label(facts, calls, failed.subject)
+    return Explanation(
+        function=calls.function,
+        summary=summary_of(error_of(labels.require, text, parts, kind) or failed.error),
+        expected=expected,
+        needs=tuple(_needs(text, facts.owed, failed.subject)),
+        script=script,
+    )
 
 
 def explain_sqlparse(failed: FailedCase) -> Explanation:
@@ -147,7 +171,7 @@ def _explained(
     owed = None
     if isinstance(failed.facts, Mislabelled):
         owed = failed.facts.owed
-        expected, script = _for_label(text, owed, calls, failed.subject)
+        expected, script = _for_label(Mislabelled(text, owed), calls, failed.subject)
     elif failed.violation is not None:
         expected = "a label, as before"
         script = calls.setting.script([call], [call])
@@ -166,8 +190,9 @@ def _explained(
     )
 
 
-def _for_label(text: str, owed: Owed, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
+def _for_label(facts: Mislabelled, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
     """Return the right label in words, and the script."""
+    text, owed, kind = facts
     shown = [calls.call(text)]
     sign = "=="
     other = calls.read
@@ -178,9 +203,11 @@ def _for_label(text: str, owed: Owed, calls: _Calls, subject: Implementation) ->
     if owed is Owed.READ:
         expected = f"{read}, the label of reads"
     elif owed is Owed.NO_READ:
-        statement = look_up(text)
-        assert statement is not None, "only the catalog can settle that"
-        effect = _EFFECTS.get(statement.kind, f"is of the declared kind {statement.kind}")
+        if kind is None:
+            statement = look_up(text)
+            assert statement is not None, "only the catalog can settle that"
+            kind = statement.kind
+        effect = _EFFECTS.get(kind, f"is of the declared kind {kind}")
         expected = f"another label than {read}, because the statement {effect}"
         sign = "!="
     elif owed is Owed.FIRST_WORD:

@@ -24,10 +24,11 @@ def entry_of(text: str) -> Statement | None:
 
 def shrunk(text: str, fails: Callable[[str], bool]) -> str:
     """Return a plainer statement that fails. If the given one is valid, so is that one."""
-    return reduced(text, _simpler, fails)
+    return reduced(text, simpler, fails)
 
 
-def _simpler(text: str) -> Iterator[str]:
+def simpler(text: str) -> Iterator[str]:
+    """Yield plainer statements, the boldest ones first."""
     if (found := entry_of(text)) is None:
         yield from _without_entry(text)
         return

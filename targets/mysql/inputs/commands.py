@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from typing import Final
 
-from fuzzfarm.targets.mysql.inputs import dialog, framing, statements
+from fuzzfarm.targets.mysql.inputs import dialog, framing, statements, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, LARGE, OPTIONS_BYTES, Dialog
 from fuzzfarm.targets.mysql.inputs.framing import (
     AFTER_ID,
@@ -16,10 +16,13 @@ from fuzzfarm.targets.mysql.inputs.framing import (
     QUERY,
     WHOLE,
 )
+from fuzzfarm.targets.mysql.inputs.kinds import Kind
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
+WRITE_SHARE: Final = 0.3
+"""The share of the mutations that are a write from the whole grammar."""
 IDS: Final = (1, 0, 255, 256, 65535, 65536, 1 << 24, (1 << 31) - 1, 1 << 31, (1 << 32) - 1)
 REPLIES: Final = (b"\0\0\0\2\0\0\0", b"\xfe\0\0\2\0", b"\xff\x28\x04#42000No", b"\1", b"\xfb\1a")
 """The payloads of OK, EOF, an error, a column count, and a row that begins with NULL."""
@@ -76,6 +79,8 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
     """Return new commands, or these with one added, removed or changed."""
     draw = drawing.from_random(rng)
     packets = [(packet.payload, packet.fourth) for packet in Dialog.read(data).packets]
+    if draw.chance(WRITE_SHARE):
+        return wide_statements.encode(wide_statements.write(draw), Kind.WRITE)[:max_size]
     if not packets or draw.chance(0.4):
         return build(draw)[:max_size]
     index = draw.integer(0, len(packets) - 1)

@@ -185,7 +185,8 @@ def _packets(data: bytes) -> list[InputPacket]:
     return found
 
 
-def _is_large(packet: InputPacket) -> bool:
+def is_large(packet: InputPacket) -> bool:
+    """Return whether the padding makes a payload about 16 MiB or more."""
     return packet.fourth in _LARGE
 
 
@@ -218,7 +219,7 @@ def enlarged(data: bytes) -> bytes:
 def _one_large(packets: list[InputPacket], allowed: bool) -> None:
     """Remove the padding from all large packets. The first one keeps it if `allowed` is true."""
     for index, packet in enumerate(packets):
-        if _is_large(packet):
+        if is_large(packet):
             if not allowed:
                 packets[index] = dataclasses.replace(packet, fourth=0)
             allowed = False
@@ -240,7 +241,7 @@ def grown(packet: InputPacket) -> bytes:
     """Return the packet's payload with its padding applied."""
     if not 0 < packet.fourth < len(GROWTH):
         return packet.payload
-    return _large(packet) if _is_large(packet) else _grown(packet)
+    return _large(packet) if is_large(packet) else _grown(packet)
 
 
 def note_dialog(dialog: Dialog) -> None:

@@ -68,14 +68,17 @@ FLAWED: Final = {
 def examples(check: str) -> Iterator[bytes]:
     """Yield the examples of a check on the user's code."""
     yield from map(query, dict.fromkeys(statements()))
-    if check != "packets":
-        return
+    if check == "packets":
+        yield from (*streams(), large(MAX_PAYLOAD - 1), *SPLIT)
+
+
+def streams() -> Iterator[bytes]:
+    """Yield the examples for readers and statement-ID parsers, apart from the largest."""
     yield from valid_streams(WHOLE)
     yield from valid_streams(_CHUNKED)
     yield from (*valid_ids(), *_truncated(), *EMPTY, *CLAIMS, *AROUND_LIMIT)
     for inputs in FLAWED.values():
         yield from inputs
-    yield from (large(MAX_PAYLOAD - 1), *SPLIT)
 
 
 def statements() -> Iterator[str]:

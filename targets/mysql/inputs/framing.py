@@ -69,8 +69,17 @@ def _header(length: int, number: int) -> bytes:
     return length.to_bytes(3, "little") + bytes([number % NUMBERS])
 
 
-def wire(data: bytes, numbering: Numbering = Numbering.COMMANDS, limit: int = 0) -> bytes:
-    """Return the bytes that an input stands for. It may have its own numbers."""
+def wire(
+    data: bytes,
+    numbering: Numbering = Numbering.COMMANDS,
+    limit: int = 0,
+    *,
+    grows_large: bool = True,
+) -> bytes:
+    """Return the bytes that an input stands for. It may have its own numbers.
+
+    Without `grows_large`, no payload is padded to 16 MiB, which is slow and tests only readers.
+    """
     decoded = Dialog.read(data)
     if decoded.options.numbered:
         return data[OPTIONS_BYTES:]
@@ -81,7 +90,8 @@ def wire(data: bytes, numbering: Numbering = Numbering.COMMANDS, limit: int = 0)
         if packet.claimed >= 0:
             rest = _header(packet.claimed, numbering.after(last)) + packet.payload
             break
-        payload = dialog.grown(packet)
+        is_padded = grows_large or not dialog.is_large(packet)
+        payload = dialog.grown(packet) if is_padded else packet.payload
         if last is None and data.startswith(AT_LIMIT) and 0 < limit < MAX_PAYLOAD:
             payload = payload.ljust(limit + data[len(AT_LIMIT)])
         for start in range(0, len(payload) + 1, MAX_PAYLOAD):

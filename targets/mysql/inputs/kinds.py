@@ -95,6 +95,8 @@ HARMLESS: Final = (
 """The open kinds that only return data. Counting any other as a read may be a hole in a guard."""
 HARMFUL: Final = (Kind.SECOND_WRITE, Kind.SECOND_OTHER)
 """The open kinds that a classifier may overlook, but cannot promise to count as reads."""
+PLAIN_QUERIES: Final = (Kind.SELECT, Kind.CLAUSES, Kind.SUBQUERIES, Kind.WITH)
+"""The kinds that must stay reads once a classifier has counted them as such."""
 LOCKING: Final = (Kind.FOR_UPDATE, Kind.FOR_SHARE, Kind.SHARE_MODE)
 QUERIES: Final = (Kind.SELECT, Kind.WITH, Kind.SHOW, Kind.EXPLAIN)
 """The kinds to which the feature `ignores` applies."""

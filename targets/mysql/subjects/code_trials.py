@@ -34,7 +34,8 @@ _HOLES: Final = {
 """The queries that write, by the text that a guard looks for to stop them."""
 
 
-def _parts(subject: Implementation) -> Parts:
+def parts_of(subject: Implementation) -> Parts:
+    """Return the parts of the user's code."""
     assert subject.parts is not None, "the user's code is one of the parts"
     return subject.parts
 
@@ -50,7 +51,7 @@ def _of_word(key: str, word: str, texts: Iterable[str]) -> Trial:
 
 
 def _features(subject: Implementation) -> Iterator[Trial]:
-    parts = _parts(subject)
+    parts = parts_of(subject)
     if parts.label is not None:
         yield from _of_kinds(parts)
         yield from _of_forms(parts)
@@ -161,7 +162,7 @@ def _of_reader(parts: Parts) -> Iterator[Trial]:
 
 
 def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator[bytes]:
-    parts = _parts(subject)
+    parts = parts_of(subject)
     if parts.label is not None:
         invalid = (*PLAIN[Kind.EMPTY], *PLAIN[Kind.UNKNOWN])
         texts = (text for text in examples.statements() if text not in invalid)
@@ -178,7 +179,7 @@ def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator
 
 
 def _send(subject: Implementation, data: bytes) -> None:
-    parts = _parts(subject)
+    parts = parts_of(subject)
     stream = framing.wire(data, parts.numberings[0])
     if parts.read_packets is not None:
         parts.read_packets([stream])

@@ -14,7 +14,7 @@ from fuzzfarm.targets.sql.checks import claims, needs
 from fuzzfarm.targets.sql.checks.expectations import Digests
 from fuzzfarm.targets.sql.checks.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.inputs import owed_pairs, promised_pairs
-from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
+from fuzzfarm.targets.sql.inputs.pairs import AS_BEFORE, Claim, Pair
 from fuzzfarm.targets.sql.interface import Digest, Features
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule
@@ -30,6 +30,8 @@ def traced(violation: Violation, digest: Digest, features: Features) -> Violatio
     """Return the violation of the example that explains a failure, or else the same violation."""
     facts = violation.facts
     if not isinstance(facts, Digests) or facts.pair.claim is not Claim.HIDDEN:
+        return violation
+    if facts.pair.promise == AS_BEFORE:  # an example may fail for an older bug
         return violation
     present = _traits(facts.pair, features)
     for example, traits in _examples():

@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.expectations import Digests
-from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim, Pair
+from fuzzfarm.targets.sql.inputs.pairs import AS_BEFORE, NUMBER_MARKER, WORD_MARKER, Claim, Pair
 from fuzzfarm.targets.sql.inputs.promised_pairs import DEFINITIONS_PROMISE
 from fuzzfarm.targets.sql.interface import Digest, Features
 from fuzzfarm.targets.toolkit.contracts import REJECTED
@@ -21,7 +21,7 @@ _OWED: Final = {
     Claim.SAME: rules.SAME_FOLDING,
     Claim.DIFFERENT: rules.KEEPS_TABLE,
 }
-_MARKER: Final = re.compile(f"{WORD_MARKER}|{NUMBER_MARKER}", re.IGNORECASE)
+MARKER: Final = re.compile(f"{WORD_MARKER}|{NUMBER_MARKER}", re.IGNORECASE)
 _PLAIN_VALUE: Final = re.compile(rf"('{WORD_MARKER}\w*')|{NUMBER_MARKER}\d*")
 
 
@@ -71,6 +71,8 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
 def _rule_for(pair: Pair, features: Features) -> Rule | None:
     """Return the pair's rule with the one declaration that it needs, or None if that is missing."""
     promise = pair.promise
+    if promise == AS_BEFORE:
+        return _OWED[pair.claim]
     if not promise and pair.first.startswith(("CREATE ", "ALTER ")):
         promise = DEFINITIONS_PROMISE  # stored pairs are from when every normalizer owed these
     if not promise:
@@ -83,19 +85,20 @@ def _rule_for(pair: Pair, features: Features) -> Rule | None:
 
 
 def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> None:
-    if _MARKER.search(first):
+    if MARKER.search(first):
         # A clause that the normalizer skips reveals both kinds, and is one bug.
         swapped = send(_PLAIN_VALUE.sub(_of_other_kind, pair.first))
-        what = "a value" if _MARKER.search(swapped or "") else pair.difference
+        what = "a value" if MARKER.search(swapped or "") else pair.difference
         raise Violation(
             f"literals: the digest reveals {what}",
             repr(pair.first),
             actual=first,
             facts=Digests(pair, first, second),
         )
-    if _MARKER.search(second):
+    if MARKER.search(second):
+        what = "" if pair.promise == AS_BEFORE else "a value in or after "
         raise Violation(
-            f"literals: the digest reveals a value in or after {pair.difference}",
+            f"literals: the digest reveals {what}{pair.difference}",
             repr(pair.second),
             expected=first,
             actual=second,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks import any_text, causes, claims, token_changes
+from fuzzfarm.targets.sql.checks import any_text, causes, claims, one_value, token_changes
 from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.interface import CASE, Digest, Features, Implementation, read
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -23,7 +23,10 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _require(data: bytes, digest: Digest, features: Features) -> None:
     if pair := pairs.decode(data):
-        claims.require(pair, digest, features)
+        if pair.promise == pairs.IF_KNOWN:
+            one_value.require_if_known(pair, digest)
+        else:
+            claims.require(pair, digest, features)
         return
     if features.any_text:
         any_text.require(data, digest, features)

@@ -8,13 +8,15 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
-from fuzzfarm.targets.sql.checks import needs
+from fuzzfarm.targets.sql.checks import needs, one_value
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
+from fuzzfarm.targets.sql.checks.claims import MARKER
 from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, Digests, Shorter
 from fuzzfarm.targets.sql.checks.lexing import GAPS, LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
 from fuzzfarm.targets.sql.explaining import costs, leaks
 from fuzzfarm.targets.sql.explaining.shrinking import SECRET, SECRET_NUMBER, shrunk
+from fuzzfarm.targets.sql.explaining.simpler_statements import simpler_pairs
 from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH, TABLE
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
@@ -121,6 +123,8 @@ class _Writer:
 
     def for_pair(self, facts: Digests) -> Explanation:
         """Explain digests that reveal a literal, or that relate in the wrong way."""
+        if facts.pair.promise in (pairs.AS_BEFORE, pairs.IF_KNOWN):
+            return self._for_one_place(facts.pair)
         leak = leaks.find(facts, self._lexer)
         if leak and (found := leaks.planted(leak, self._reveals)):
             return self._for_leak(*found)
@@ -134,6 +138,28 @@ class _Writer:
             )
             return self.explanation("the same tokens", ("a statement without values",), script)
         return self._for_relation(pair)
+
+    def _for_one_place(self, pair: Pair) -> Explanation:
+        """Explain a pair in a vendor's syntax. The gate has reduced its own, and asked the base."""
+        if pair.promise == pairs.IF_KNOWN:
+            while simpler := next(filter(self._is_leak, simpler_pairs(pair)), None):
+                pair = simpler
+        needed = (pair.difference,)
+        if marker := MARKER.search(self._digest(pair.second) or ""):
+            secret = SECRET_NUMBER if marker[0].isdigit() else SECRET
+            text = pair.second.replace(marker[0].lower(), secret)
+            if not self._reveals(text, secret):
+                text, secret = pair.second, marker[0].lower()
+            return self._revealing(text, secret, needed)
+        sign = "!=" if pair.claim is Claim.DIFFERENT else "=="
+        script = self.asserting(
+            {"first": pair.first, "second": pair.second}, f"first {sign} second"
+        )
+        expected = "different digests" if sign == "!=" else "the same digest"
+        return self.explanation(f"{expected} for both statements", needed, script)
+
+    def _is_leak(self, pair: Pair) -> bool:
+        return one_value.is_leak(pair, self._digest)
 
     def _reveals(self, text: str, secret: str) -> bool:
         return secret in (self._digest(text) or "").lower()
@@ -157,6 +183,11 @@ class _Writer:
                 reveals_other = self._reveals(swapped, SECRET_NUMBER)
             if not reveals_other:
                 needed += (kind.value,)
+        return self._revealing(text, secret, needed)
+
+    def _revealing(self, text: str, secret: str, needed: tuple[str, ...]) -> Explanation:
+        is_number = secret.isdigit()
+        kind = TokenKind.NUMBER if is_number else TokenKind.STRING
         digest = "digest"
         if secret not in (self._digest(text) or ""):  # the normalizer changes its case
             digest = "digest.lower()"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random as randomness
 from typing import Final
 
-from fuzzfarm.targets.sql.inputs import grammar, owed_pairs, pairs, promised_pairs
+from fuzzfarm.targets.sql.inputs import grammar, owed_pairs, pairs, promised_pairs, wide_statements
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -13,6 +13,8 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 PAIR_SHARE: Final = 0.35
 PROMISED_SHARE: Final = 0.2
 """The share of the pairs that test an optional promise. There are only a few hundred of those."""
+WIDE_SHARE: Final = 0.6
+"""The share of the other pairs for which a vendor's grammar is tried first."""
 _PROMISES: Final = tuple(promised_pairs.PAIRS.values())
 
 
@@ -33,6 +35,8 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
 def _pair(draw: Draw) -> bytes:
     if draw.chance(PROMISED_SHARE):
         return draw.choice(draw.choice(_PROMISES)).encode()
+    if draw.chance(WIDE_SHARE) and (pair := wide_statements.pair(draw)):
+        return pair.encode()
     return owed_pairs.build(draw).encode()
 
 

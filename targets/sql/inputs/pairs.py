@@ -13,6 +13,10 @@ from typing import Final, NamedTuple
 WORD_MARKER: Final = "zqvjx"
 NUMBER_MARKER: Final = "73165"
 """The texts by which a value is recognized in a digest. Only values contain them."""
+AS_BEFORE: Final = "as-before"
+"""The promise of a pair that the gate has made, and that the base of a change gets right."""
+IF_KNOWN: Final = "if-known"
+"""The promise of a pair in a vendor's syntax. It applies if the code shows that it knows that."""
 _SEPARATOR: Final = "\x1e"
 
 
