@@ -166,7 +166,7 @@ class Parts:
     rejections: tuple[type[Exception], ...] | None = None
     """The further errors that reject an invalid expression, or None if it gets only valid ones."""
     known_matches: dict[tuple[str, datetime.datetime], bool] | None = None
-    """Whether new instances have taken a minute for a match, if making one may cost a restart."""
+    """Whether new instances have taken a minute for a match, if that is costly to ask again."""
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")

@@ -199,7 +199,8 @@ def _distinct(calls: Sequence[ChangedCall]) -> list[ChangedCall]:
     """Return the first calls that are more than an earlier one with further or other parts."""
     found: list[tuple[list[str], ChangedCall]] = []
     for call in calls:
-        shape = _PART.findall(re.sub(r"\d+", "0", examples.calls_in(call.code)))
+        line = examples.one_line(examples.of_code(call.code, call.found))
+        shape = _PART.findall(re.sub(r"\d+", "0", line))
         if not any(_is_subsequence(earlier, shape) for earlier, _ in found):
             found.append((shape, call))
         if len(found) == examples.SHOWN:

@@ -61,13 +61,10 @@ def confirmed(
                 results[each] = {**results[each], "verdict": Holding.UNDECIDED, "detail": _TOO_LATE}
         for failure in failures or ():
             needs = failure.judgement.needs if failure.judgement else ()
-            if line := features.last_needed(held, needs):
-                verdict = Holding.DIFFERS
+            # An open crash happens without the features too, so it refutes none of them.
+            if key_of(failure) not in open_crashes and (line := features.last_needed(held, needs)):
                 detail = _counterexample(failure)
-                if key_of(failure) in open_crashes:
-                    verdict = Holding.UNDECIDED
-                    detail = features.BLOCKED
-                results[line] = {**results[line], "verdict": verdict, "detail": detail}
+                results[line] = {**results[line], "verdict": Holding.DIFFERS, "detail": detail}
         if features.held(results.values()) == held:
             break
     return list(results.values())

@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, replaced
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
@@ -27,7 +28,7 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     schedule_of,
     text_of,
 )
-from fuzzfarm.targets.scheduler.inputs.probes import Probe, decode
+from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Probe, decode
 from fuzzfarm.targets.scheduler.interface import Features, Question
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts, honours_zone, with_zones
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -38,6 +39,7 @@ _FORWARD: Final = ("next", True)
 _SOON_S: Final = 300 * 86_400
 """The time within which every search must find a match. Some end after a year."""
 _MOST_LISTED: Final = 4
+_MIDNIGHT: Final = ("0", "0", "*", "*", "*")
 
 
 class WrongTime(NamedTuple):
@@ -52,7 +54,7 @@ class WrongTime(NamedTuple):
 def check(data: bytes, parts: OwnParts) -> None:
     """Judge the answers to one input."""
     if (probe := decode(data)) is not None:
-        judge(*fitted(probe, parts))
+        judge(*fitted(probe, parts), Log())
 
 
 def fitted(probe: Probe, parts: OwnParts) -> tuple[Probe, OwnParts]:
@@ -78,17 +80,17 @@ def is_portable(probe: Probe, features: Features) -> bool:
     return portable_part(probe.expression, features) == probe.expression
 
 
-def judge(probe: Probe, parts: OwnParts) -> None:
-    """Raise the failure of a fitted probe, if it has one."""
+def judge(probe: Probe, parts: OwnParts, log: Log) -> None:
+    """Raise the failure of a fitted probe, if it has one. `log` gets the operations."""
     is_plain = is_portable(probe, parts.features)
     if probe.zone != "UTC" and not probe.only:
         depends_on("zones")
     if parts.features.validates and not is_plain:
         depends_on("validates")
     if parts.scheduler is not None:
-        _play(probe, parts)
+        _play(probe, parts, log)
         return
-    state = NextTimes(parts)
+    state = NextTimes(parts, log)
     state.expression, state.zone = probe.expression, probe.zone
     if is_plain and not probe.only:
         state.check(probe.start_s)
@@ -139,7 +141,7 @@ def _ask(state: NextTimes, probe: Probe, parts: OwnParts, meanings: Sequence[Bou
         is_wrong = demands_match or probe.only in ("", "advances")
     else:
         is_wrong = demands_match and not _is_right(after, answer, meanings)
-    if is_wrong:
+    if is_wrong and (probe.only == "matches" or _knows_terms(state, probe)):
         raise rules.NEXT_TIME.broken(_wrong_time(state, probe, answer, meanings))
 
 
@@ -149,6 +151,30 @@ def _require_zone(probe: Probe, answer: object) -> None:
         detail = f"{probe.expression!r} in {probe.zone} gives the naive time {answer}"
         facts = WrongTime(answer, lacks_zone=True)
         raise rules.NEXT_TIME.broken(Violation(summary, detail, facts=facts))
+
+
+def _knows_terms(state: NextTimes, probe: Probe) -> bool:
+    """Return whether the code reads each unusual term rightly by itself, in three months.
+
+    Otherwise the term is invalid in the code's dialect, and an invalid expression may be accepted.
+    """
+    features = state.parts.features
+    fields = probe.expression.split(" ")
+    lone = [probe.expression]
+    if len(fields) == len(_MIDNIGHT):
+        terms = ((at, term) for at, text in enumerate(fields) for term in text.split(","))
+        lone = [" ".join(replaced(_MIDNIGHT, at, term)) for at, term in terms]
+    for expression, days in itertools.product(lone, (0, 61, 153)):
+        alone = Probe(expression, start_s=PLAIN_START_S + days * 86_400)
+        if not is_portable(alone, features):
+            after = moment_of(alone.start_s)
+            try:
+                answer = state.answer(after, expression)
+            except Exception:  # it does not know the term
+                return False
+            if answer is None or not _is_right(after, answer, meanings_of(alone, features)):
+                return False
+    return True
 
 
 def _answers_later(state: NextTimes, probe: Probe, meanings: Sequence[Bounds]) -> bool:
@@ -235,16 +261,15 @@ def job_of(probe: Probe, features: Features) -> Job:
     if not meanings or probe.expression.count(" ") > 4:
         return InvalidJob(features, probe.start_s, is_impossible=is_impossible(probe.expression))
     (bounds,) = meanings
-    either = dataclasses.replace(features, days="either")
-    if not probe.only and not is_portable(probe, either):  # it may ignore a job that it cannot read
-        bounds = bounds._replace(surely=dataclasses.replace(bounds.surely, months=frozenset()))
     job = AnyCronJob(bounds, _suspected(probe, features), probe.zone, features, probe.start_s)
-    job.is_judged = probe.only in ("", "matches")
+    # Without a base, nothing shows that the scheduler knows the other syntax.
+    is_known = is_portable(probe, dataclasses.replace(features, days="either"))
+    job.is_judged = probe.only == "matches" or (is_known and not probe.only)
     return job
 
 
-def _play(probe: Probe, parts: OwnParts) -> None:
-    state = Steps(parts)
+def _play(probe: Probe, parts: OwnParts, log: Log) -> None:
+    state = Steps(parts, log)
     is_plain = is_portable(probe, parts.features)
     try:
         state.create(probe.start_s)

@@ -23,7 +23,7 @@ from fuzzfarm.targets.scheduler.explaining.reducing import (
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
 from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Probe, decode, simpler
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
-from fuzzfarm.targets.toolkit import attempts, same_failure
+from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -107,9 +107,10 @@ def _reduced_probe(
     for _ in range(MOST_REPLAYS):
         if (candidate := next(candidates, None)) is None:
             break
-        raised = same_failure.error_of(functools.partial(expressions.judge, candidate, parts))
-        log = attempts.latest()
-        if raised is not None and same_failure.is_same(raised, error) and isinstance(log, Log):
+        log = Log()
+        log.is_kept = True
+        raised = same_failure.error_of(functools.partial(expressions.judge, candidate, parts, log))
+        if raised is not None and same_failure.is_same(raised, error):
             probe, story, error = candidate, log.operations, raised
             candidates = simpler(probe)
     is_valid = isinstance(error, Violation) or expressions.is_portable(probe, parts.features)

@@ -35,7 +35,12 @@ _MONTH_ENDS: Final = ((2024, 2, 28), (2024, 2, 29), (2023, 2, 28), (2024, 4, 30)
 def examples(check: str) -> Iterator[bytes]:
     """Yield the first inputs of a check."""
     if check == "expressions":
-        yield from map(Probe.encode, (*with_both_days(), *_of_calendar(), *at_clock_changes()))
+        yield from map(Probe.encode, fixed())
+
+
+def fixed() -> list[Probe]:
+    """Return probes for each kind of day term, for the ends of months, and for clock changes."""
+    return [*with_both_days(), *_of_calendar(), *at_clock_changes()]
 
 
 def with_both_days() -> Iterator[Probe]:
@@ -48,7 +53,8 @@ def _of_calendar() -> Iterator[Probe]:
     for field, signs in expressions.SIGNS.items():
         for term in (*signs, "{}", "{}/2", "{}/3", "{}-7", "{}-1", "?"):
             fields = (term.format(4) if other is field else "*" for other in FIVE[2:])
-            yield _aimed(Probe(f"0 0 {' '.join(fields)}", ticks=_TWICE), 0, _DAY_S)
+            probe = Probe(f"0 0 {' '.join(fields)}", ticks=_TWICE)
+            yield from (_aimed(probe, 0, lead_s) for lead_s in (_DAY_S, -_DAY_S))
     for date in _MONTH_ENDS:
         for days in ("* * *", "1 * *", f"{date[2]} {date[1]} *", "L * *"):
             yield Probe(f"30 23 {days}", "UTC", calendar.timegm((*date, 23, 0, 0)), _TWICE)
@@ -157,7 +163,7 @@ def mutated(data: bytes, words: Words, rng: random.Random) -> bytes:
         fields[index] = token_mutations.mutated(fields[index], words, rng, other.expression)
     else:
         fields[index] = draw.choice(("*", _term(draw, field), _term(draw, field)))
-    probe = probe._replace(expression=" ".join(fields), only="")
+    probe = probe._replace(expression=" ".join(fields), ticks=other.ticks, only="")
     return (probe if draw.chance(0.2) else _mostly_aimed(probe, draw)).encode()
 
 

@@ -196,6 +196,7 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
             next_time=functools.partial(_next_time, ask),
             names={"next_time": name},
             is_asynchronous=code.is_asynchronous,
+            known_matches={},
             code=code,
             form=form,
             calls={"create": calls[0], "next_time": calls[-1]},

@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Location
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.scheduler.inputs import examples
+from fuzzfarm.targets.scheduler.inputs.probes import Probe
 from fuzzfarm.targets.scheduler.interface import SYNTAX, Behavior, Parts
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 
 _CHECKS: Final = ("due",)
-_MANY_JOBS: Final = ("add", "remove", "tick_on_time", "ask")
+_MANY_JOBS: Final = ("add", "remove", "tick_on_time")
 _INVALID: Final = ("add_with_invalid_expression", "tick_on_time", "ask_invalid", "ask")
+_WITH_SYNTAX: Final = {
+    "names": ("0 0 * feb *", "0 0 * * tue", "0 0 * * sun"),
+    "sunday-7": ("0 0 * * 7", "0 0 * * 5-7", "0 0 * * 3,7"),
+    "open-steps": ("0/15 * * * *", "0 3/5 * * *", "0 0 1/7 * *"),
+    "wrapping-ranges": ("50-2 * * * *", "0 22-14 * * *", "0 0 30-2 * *", "0 0 * * 5-2"),
+}
 
 
 def _features(parts: Parts) -> Iterator[Trial]:
@@ -34,12 +42,17 @@ def _features(parts: Parts) -> Iterator[Trial]:
 
 def _of_expressions(parts: Parts) -> Iterator[Trial]:
     for days in ("either", "both"):
-        yield Trial("days", days, _CHECKS, steps=_MANY_JOBS)
+        yield _of_probes("days", days, examples.with_both_days())
     for word in SYNTAX:
-        yield Trial("syntax", [word], _CHECKS, steps=_MANY_JOBS)
-    yield Trial("zones", True, _CHECKS)
+        yield _of_probes("syntax", [word], map(Probe, _WITH_SYNTAX[word]))
+    yield _of_probes("zones", True, examples.at_clock_changes())
     if parts.rejections is None:
         yield Trial("validates", True, _CHECKS, steps=_INVALID)
+
+
+def _of_probes(key: str, value: object, probes: Iterable[Probe]) -> Trial:
+    """Return a trial with one job in each case, so that an open crash spoils few of them."""
+    return Trial(key, value, ("expressions",), [*map(Probe.encode, probes)], cost=3)
 
 
 TRIALS: Final = Trials(_features)

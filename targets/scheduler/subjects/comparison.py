@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import datetime
 import random
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -26,6 +28,14 @@ from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 _CHECK: Final = "expressions"
+_finishes: Final[dict[str, bool]] = {}
+"""Whether this process has ever finished an input with a letter or a sign."""
+
+
+def _examples(parts: OwnParts) -> Iterator[bytes]:
+    """Yield the fixed inputs. Those of a function are the shortest, and so are shown first."""
+    for probe in examples.fixed():
+        yield (probe if parts.scheduler else probe._replace(ticks=())).encode()
 
 
 def _draw(parts: OwnParts, rng: random.Random) -> bytes:
@@ -48,9 +58,28 @@ def _opened(parts: OwnParts, data: bytes) -> tuple[Probe | None, OwnParts]:
 
 
 def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
+    """Return the steps of an input, or none if its syntax has only ever had to be stopped.
+
+    Code that does not know a term may search for years, which would use up the comparison.
+    """
     probe, parts = _opened(parts, data)
     if probe is None:
         return []
+    syntax = _unusual_syntax(probe)
+    if any(_finishes.get(kind) is False for kind in syntax):
+        return []
+    _finishes.update(dict.fromkeys(syntax - _finishes.keys(), False))
+    steps = _steps(probe, parts)
+    _finishes.update(dict.fromkeys(syntax, True))
+    return steps
+
+
+def _unusual_syntax(probe: Probe) -> set[str]:
+    found = set(re.findall(r"[^\d ,*/-]", re.sub("[a-z]{3}", "a", probe.expression.lower())))
+    return found if probes.is_well_formed(probe) else {*found, "invalid"}
+
+
+def _steps(probe: Probe, parts: OwnParts) -> list[Step]:
     writer = CallWriter(parts, VariableClock(parts, ClockUse(), probe.start_s))
     after = moment_of(probe.start_s, probe.zone)
     steps = []
@@ -59,7 +88,9 @@ def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
     if parts.scheduler is None:
         values = {"expression": probe.expression, "now": after, "zone": probe.zone}
         with _last_step(steps, writer.next_time(values)) as results:
-            results.append(parts.raw_answer(probe.expression, after))
+            answer = parts.raw_answer(probe.expression, after)
+            is_time = isinstance(answer, datetime.datetime | datetime.timedelta)
+            results.append(str(answer) if is_time else answer)
         return steps
     outside = "scheduler  # while it is created, waits or is closed"
     with _last_step(steps, outside), timeline_of(parts, probe.start_s) as timeline:
@@ -159,7 +190,7 @@ def _is_well_formed(data: bytes) -> bool:
 
 
 COMPARISON: Final = Comparison(
-    examples=lambda _parts: examples.examples(_CHECK),
+    examples=_examples,
     draw=_draw,
     mutate=lambda _parts, data, words, rng: examples.mutated(data, words, rng),
     of_stored=lambda _parts, data: data if decode(data) else None,

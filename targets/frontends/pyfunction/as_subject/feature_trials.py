@@ -141,6 +141,8 @@ class FeatureTrials:
                 if not case.calls:
                     raise _OwnBug from case.error
                 crashes += 1  # it is no evidence against the feature
+            elif trial.inputs and cases > fewest and _key_of(case.error) in self.open_crashes:
+                crashes += 1  # the inputs that were chosen to refute the feature have passed
             elif self._refutes(line, case, judged + 1):
                 return False
             else:

@@ -36,10 +36,10 @@ class ValidNextTimes(RuleBasedStateMachine):
 
     parts: Parts
 
-    def __init__(self, parts: Parts | None = None) -> None:
+    def __init__(self, parts: Parts | None = None, log: Log | None = None) -> None:
         super().__init__()
         self.parts = parts or self.parts
-        self.log = Log()
+        self.log = log or Log()
         self.expression = "* * * * *"
         self.zone = "UTC"
         self.answer_s = 0.0
@@ -91,12 +91,12 @@ class ValidNextTimes(RuleBasedStateMachine):
             raise rules.NEXT_TIME.broken(blamed(self.parts, self.expression, violation))
         self.answer_s = answer.timestamp()
 
-    def answer(self, after: datetime.datetime) -> datetime.datetime | None:
+    def answer(self, after: datetime.datetime, expression: str = "") -> datetime.datetime | None:
         """Return the subject's answer, which it gives while the clock shows `after`."""
         assert self.parts.next_time is not None
         is_asynchronous = self.parts.is_asynchronous
         with Timeline(begin_s=after.timestamp(), is_asynchronous=is_asynchronous) as timeline:
-            return self.parts.next_time(timeline)(self.expression, after)
+            return self.parts.next_time(timeline)(expression or self.expression, after)
 
     def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
         """Return whether the oracle of the check `next` accepts an answer."""

@@ -48,10 +48,10 @@ class Steps:
 
     parts: Parts
 
-    def __init__(self, parts: Parts | None = None) -> None:
+    def __init__(self, parts: Parts | None = None, log: Log | None = None) -> None:
         super().__init__()
         self.parts = parts or self.parts
-        self.log = Log()
+        self.log = log or Log()
         self.judge = Judge(self.parts.has_timers)
         self.jobs = self.judge.jobs
         self.cleanup = contextlib.ExitStack()
