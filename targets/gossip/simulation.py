@@ -89,6 +89,10 @@ class Simulation:
         """Let time pass, and check the nodes after each step."""
         return self._holds(lambda: self._cluster.run(seconds, step_s))
 
+    def run_until_noticed(self) -> bool:
+        """Let time pass until the nodes have dropped all silent members, or should have."""
+        return self._holds(self._cluster.run_until_noticed)
+
     def settle(self, lasting: bool = False) -> bool:
         """Undo all failures, and wait for the nodes to agree. A `lasting` agreement is watched."""
         return self._holds(lambda: self._cluster.settle(lasting=lasting))

@@ -99,7 +99,10 @@ TARGET = Target(
             changes="writes and deletes keys that begin with fuzzfarm:",
         ),
         CODE: code_subject(
-            "kv", "your store in Python: a class with get, set and delete", ("concurrent",)
+            "kv",
+            "your store in Python: a class with get, set and delete",
+            ("concurrent",),
+            has_examples=True,
         ),
     },
     checks={
@@ -117,6 +120,18 @@ TARGET = Target(
         "machine": Machine(
             machine=f"{ME}.checks.machine.stores:machine",
             summary="every result matches a model of a store with expiry",
+        ),
+        "history": Fuzz(
+            check=f"{ME}.checks.history:check",
+            summary="no time to live, clock step or capacity causes an accident or a stale value",
+            subjects=(CODE,),
+            grammar=f"{ME}.inputs.histories:GRAMMAR",
+            seeds="histories",
+            dictionary=None,
+            rarely_blurred=True,
+            max_size_bytes=16_384,
+            timeout_s=20.0,
+            weight=0.5,
         ),
         "concurrent": Property(
             strategy=f"{ME}.checks.concurrent.plan:strategy",

@@ -204,6 +204,17 @@ class Implementation:
     """Whether its threads would otherwise go on waking in real time, after their test case."""
     aliases: Mapping[Aliases, Implementation] = dataclasses.field(default_factory=dict)
     """The same store, called through its second methods."""
+    is_program: bool = False
+    is_small: bool = False
+    """Whether it is made with a small capacity or memory limit, whose exact meaning is unknown."""
+    is_strict: bool = False
+    """Whether it owes what only some dialects promise, because its base is asked the same."""
+
+    def fitted_ttl(self, name: str, ttl: float | None) -> float | None:
+        """Return the time to live that an operation can take. Glue may read it as unsigned."""
+        if ttl is None or name not in (*self.timed, "expire"):
+            return None
+        return max(ttl, 0) if self.is_program else ttl
 
     def timeline(self, kind: type[Timeline] = Timeline) -> Timeline:
         """Return the virtual time for one test case."""

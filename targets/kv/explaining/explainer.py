@@ -11,7 +11,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operatio
 from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
-from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog, is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
 from fuzzfarm.targets.kv.explaining import observing, races
@@ -38,6 +38,7 @@ _CALLS: Final = {
     "get_many": "a batch of reads",
     "set_many": "a batch of writes",
     "delete_many": "a batch of deletions",
+    "clock_back": "a clock that goes back",
     "reopen": "a store that was closed and reopened",
     "reopen_unclosed": "a store that was reopened without being closed",
 }
@@ -63,6 +64,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     if can_replay(error):
         story, error = reduced(subject, log.operations, error)
         needs = tuple(_needs([*unfolded(story)], error))
+        if subject.is_small:
+            needs += ("a small limit",)
     else:
         story = folded(_without_idle(log.operations))
     expected, script = Writer(subject, story, error).write()
@@ -86,7 +89,10 @@ def _without_idle(operations: Sequence[Operation]) -> list[Operation]:
 def _needs(operations: Sequence[Operation], error: BaseException) -> Iterator[str]:
     """Yield all that a reduced story has, beyond writing a key and reading it."""
     yield from (_CALLS[name] for name, _ in operations if name in _CALLS)
-    if any(name in WRITES and arguments[-1] is not None for name, arguments in operations):
+    timed = (arguments[-1] for name, arguments in operations if name in (*WRITES, "expire"))
+    if not all(map(is_usual, timed)):
+        yield "an unusual time to live"
+    elif any(name in WRITES and arguments[-1] is not None for name, arguments in operations):
         yield "a time to live"
     if any(name == "wait" for name, _ in operations):
         yield "time that passes"

@@ -64,15 +64,15 @@ def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
     ):
         store = shape.calls(timeline)
         first = store.store
-        made = [_calls(store, operation) for operation in operations[:-1]]
+        made = [calls_of(store, operation) for operation in operations[:-1]]
         with source_lines.watching(shape.code.modules) as tracer:
-            made += [_calls(store, operation) for operation in operations[-1:]]
+            made += [calls_of(store, operation) for operation in operations[-1:]]
         kept = 0
         if Operation("count") in operations:
             kept = sum(store.get(key) is not None for key in written_keys(operations))
         reads = (name for name in ("get", "pop", "ttl") if name in shape.methods)
-        for_missing = {name: _calls(store, Operation(name, ("missing",))) for name in reads}
-        _calls(store, Operation("close"))
+        for_missing = {name: calls_of(store, Operation(name, ("missing",))) for name in reads}
+        calls_of(store, Operation("close"))
     forget(subject, operations)
     errors = (last[-1].value for last in made[-1:] if last)
     line = raising_line(next(errors, None), shape.code.modules) or tracer.found
@@ -84,7 +84,7 @@ def replay(subject: OwnStore, operations: Sequence[Operation]) -> None:
     with subject.timeline() as timeline:
         store = subject.shape.calls(timeline)
         for operation in operations:
-            _calls(store, operation)
+            calls_of(store, operation)
         if Operation("count") in operations:
             for key in written_keys(operations):
                 store.get(key)
@@ -117,11 +117,14 @@ def _noting_awaits(timeline_type: type[Timeline], awaited: set[object]) -> type[
     return type("Noting", (timeline_type,), {"run": run})
 
 
-def _calls(store: Calls, operation: Operation) -> list[Call]:
+def calls_of(store: Calls, operation: Operation) -> list[Call]:
+    """Make the calls of an operation, and return them with their outcomes."""
     name, arguments = operation
     with calls.recording() as made, contextlib.suppress(Exception):  # the record has the error
         if name == "wait":
             store.timeline.wait(*arguments)
+        elif name == "clock_back":
+            store.timeline.set_back(*arguments)
         elif name in store.shape.methods:
             store.raw(name, *arguments)
         elif name != "count":

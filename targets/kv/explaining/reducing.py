@@ -16,7 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     can_replay,
     replaced,
 )
-from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
 from fuzzfarm.targets.kv.explaining.loops import Loop, folded, keys_of, renamed, unfolded
@@ -74,7 +74,10 @@ def _played(
     state = StoreSteps(subject)
     state.log.is_kept = True
     try:
-        for name, arguments in operations:
+        unjudged = len(operations) - 1 if subject.is_strict else 0
+        for operation in operations[:unjudged]:
+            state.attempt(operation)
+        for name, arguments in operations[unjudged:]:
             getattr(state, name)(*arguments)
     except Exception as error:  # the caller compares it with the failure
         return state.log.operations, error
@@ -165,9 +168,9 @@ def _simpler_loops(subject: Implementation, loop: Loop) -> Iterator[Loop]:
 
 def _simpler_operations(subject: Implementation, operation: Operation) -> Iterator[Operation]:
     match operation:
-        case ("wait", (seconds,)):
+        case ("wait" | "clock_back", (seconds,)):
             for plain_s in itertools.takewhile(lambda wait_s: wait_s != seconds, _waits(subject)):
-                yield Operation("wait", (plain_s,))
+                yield Operation(operation.name, (plain_s,))
         case ("set" | "add", _):
             yield from _simpler_writes(operation)
         case ("set_many" | "get_many" | "delete_many", _):
@@ -193,6 +196,8 @@ def _simpler_writes(operation: Operation) -> Iterator[Operation]:
     if ttl is not None:
         yield Operation(name, (key, value, None))
         yield Operation(name, (key, value, _PLAIN_SECONDS))
+    if not is_usual(ttl):
+        yield Operation(name, (key, value, 0))
     for simpler in _simpler_values(value):
         yield Operation(name, (key, simpler, ttl))
 

@@ -60,15 +60,21 @@ class StoreScript:
         use = seen.use
         has_hidden_clock = use.has_other_clock and not (use.parameters or self._is_given_clock)
         self._sleeps = has_hidden_clock or subject.runs_timers
-        self._is_timed = bool(self._waited_s) or names[-1:] == ["ttl"]
+        self._goes_back = "clock_back" in names
+        self._is_timed = bool(self._waited_s) or self._goes_back or names[-1:] == ["ttl"]
         self._has_virtual_loop = subject.is_asynchronous and self._is_timed and not self._sleeps
         self.clock, self.variables = self._fake_clock()
+        self._has_now = bool(self.variables)
+        if self._goes_back and self.clock.wall != "now":
+            self.clock = dataclasses.replace(self.clock, wall=f"{self.clock.wall} - behind")
+            self.variables.append("behind = 0")
 
     @property
     def is_possible(self) -> bool:
         """Whether a test can let the time pass. A real clock cannot stop exactly at a deadline."""
         is_exact = self._is_timed and not self._subject.features.precision
-        return not self._sleeps or (self._waited_s <= LONGEST_SLEEP_S and not is_exact)
+        can_sleep = self._waited_s <= LONGEST_SLEEP_S and not (is_exact or self._goes_back)
+        return can_sleep or not self._sleeps
 
     def story(
         self,
@@ -179,7 +185,12 @@ class StoreScript:
     def lines(self, operation: Operation) -> list[str]:
         """Return the statements for an operation."""
         if operation.name == "wait":
-            return [*self._waiting(f"{operation.arguments[0]:g}")]
+            return [*self._waiting(f"{operation.arguments[0]:.15g}")]
+        if operation.name == "clock_back":
+            seconds = f"{operation.arguments[0]:.15g}"
+            change = "now -=" if self.clock.wall == "now" else "behind +="
+            ticks = [f"_ = frozen.tick(-{seconds})"] if self.clock.use.reads_dates else []
+            return [*ticks, f"{change} {seconds}  # the clock goes back"]
         if operation.name == "close":
             return self.closing()
         if operation.name not in REOPENINGS:
@@ -196,7 +207,7 @@ class StoreScript:
             yield f"_ = frozen.tick({seconds})"
         if self._subject.is_asynchronous:
             yield f"await asyncio.sleep({seconds})"
-        elif self.variables:
+        elif self._has_now:
             yield f"now += {seconds}"
         elif self._sleeps:
             yield f"time.sleep({seconds})"

@@ -63,6 +63,8 @@ _FURTHER: Final = (
     *OF_WHOLE_STORE,
 )
 _MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
+_CAPACITY: Final = Role("capacity", r"capacity|max_?(?:size|entries|items|keys|len|count)")
+_SMALL_ENTRY_BYTES: Final = 64
 _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
 _KEYS_IN_A_CASE: Final = 3
@@ -115,6 +117,7 @@ def adapt(sampler: Sampler) -> Implementation:
         starts_counters=shape.starts_counters,
         has_lost_counters=shape.has_lost_counters,
         takes_memory_limit=takes_memory_limit,
+        is_program=isinstance(store, RemoteObject),
         is_asynchronous=_is_asynchronous(samples.calls),
         sweeps_completely=sweeps_completely,
         has_timers=timers in (Timers.OPTIONAL, Timers.NEEDED),
@@ -122,6 +125,22 @@ def adapt(sampler: Sampler) -> Implementation:
         parks_threads=timers is not Timers.NONE and not is_awaited,
     )
     return _with_aliases(subject, second_methods)
+
+
+def with_limit(subject: OwnStore, count: int) -> OwnStore:
+    """Return the store with room for about this many keys, if its constructor accepts that."""
+    make = subject.shape.make
+    limits = binding.match(make, [_CAPACITY, _MEMORY_LIMIT])
+    if subject.is_program or not (limits.assigned and subject.is_private):
+        return subject  # a small store could evict the data of others
+    values = {"capacity": count, "limit": count * _SMALL_ENTRY_BYTES}
+    shape = dataclasses.replace(subject.shape, make=limits.bind(make, values))
+    try:
+        with subject.timeline() as timeline:
+            shape.open(timeline)
+    except Exception:  # any error may mean that the limit is too small
+        return subject
+    return dataclasses.replace(subject, **_fields_of(shape), is_small=True, starts_counters=False)
 
 
 def _fields_of(shape: Shape) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sample_sessions import collected
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
@@ -93,6 +94,12 @@ class Shape:
     def sets_deadlines(self) -> bool:
         """Whether a key can be given a time to live in some way."""
         return self.sets_expiry or "expire" in self.methods
+
+    @property
+    def has_wall_clock(self) -> bool:
+        """Whether the store picks its clocks. It may take one that it is given as monotonic."""
+        given = (*self.make.args, *self.make.keywords.values())
+        return not (isinstance(self.code, ProgramCode) or any(map(callable, given)))
 
     def fitted_key(self, text: str) -> str:
         """Return the model's key for any text."""

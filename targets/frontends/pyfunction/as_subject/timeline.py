@@ -149,6 +149,10 @@ class Timeline:
         if self._threads is not None:
             self._threads.raise_error()
 
+    def set_back(self, seconds: float) -> None:
+        """Move the wall clock back. The monotonic clock and the timers are not affected."""
+        self._begin_s -= seconds
+
     def skip(self, seconds: float) -> None:
         """Advance the clock without running a timer, as if the process had been suspended."""
         _ThreadClock(self).jump_to(self.elapsed_s + seconds)

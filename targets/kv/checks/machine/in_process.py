@@ -21,6 +21,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_data import (
     NUMBERS,
     SECONDS,
     SHARED_PREFIX,
+    UNUSUAL_SECONDS,
     VALUES,
     long_value,
 )
@@ -45,6 +46,8 @@ _KEYS: Final = st.sampled_from(KEYS)
 _VALUES: Final = st.sampled_from(VALUES)
 _SECONDS: Final = st.sampled_from(SECONDS)
 _TTL: Final = st.none() | _SECONDS
+_ANY_TTL: Final = st.none() | st.sampled_from((*SECONDS, *UNUSUAL_SECONDS))
+"""The same choices as those of `_TTL`, and further ones after them."""
 _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
 _ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
@@ -235,9 +238,9 @@ class StoreMachine(_FirstRules):
             self.get(KEYS[0])
         self.fill(beyond=1)
 
-    @rule(key=_KEYS, value=ANY_VALUE, ttl=_TTL)
-    def set_unusual(self, key: str, value: str, ttl: int | None) -> None:
-        """Write a value that a careless encoding damages."""
+    @rule(key=_KEYS, value=ANY_VALUE, ttl=_ANY_TTL)
+    def set_unusual(self, key: str, value: str, ttl: float | None) -> None:
+        """Write a value that a careless encoding damages, with any time to live."""
         self.steps.set(self._key(key), self.subject.fitted_value(value), ttl)
 
     @_NEEDS_EXPIRY
@@ -254,8 +257,8 @@ class StoreMachine(_FirstRules):
         self.incr(key, 1)
 
     @_needs("add")
-    @rule(key=_KEYS, value=_MOSTLY_PLAIN, ttl=_TTL)
-    def add(self, key: str, value: str, ttl: int | None) -> None:
+    @rule(key=_KEYS, value=_MOSTLY_PLAIN, ttl=_ANY_TTL)
+    def add(self, key: str, value: str, ttl: float | None) -> None:
         """Write a key unless it is there."""
         self.steps.add(self._key(key), self.subject.fitted_value(value), ttl)
 
@@ -303,8 +306,8 @@ class StoreMachine(_FirstRules):
         self.steps.get_many(tuple(map(self._key, keys)))
 
     @_needs("set_many")
-    @rule(pairs=st.lists(st.tuples(_KEYS, _MOSTLY_PLAIN), max_size=3), ttl=_TTL)
-    def set_many(self, pairs: list[tuple[str, str]], ttl: int | None) -> None:
+    @rule(pairs=st.lists(st.tuples(_KEYS, _MOSTLY_PLAIN), max_size=3), ttl=_ANY_TTL)
+    def set_many(self, pairs: list[tuple[str, str]], ttl: float | None) -> None:
         """Write several keys."""
         entries = {self._key(key): self.subject.fitted_value(value) for key, value in pairs}
         self.steps.set_many(tuple(entries.items()), ttl)

@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 KEYS: Final = ("a", "b", "ab")
 VALUES: Final = ("x", "y", "5", "0", "", "long" * 10)
 SECONDS: Final = (2, 5, 1, 60)
+UNUSUAL_SECONDS: Final = (0, -1, 0.5, 2.5, 86_400, 2**31)
+"""One time to live of each kind on whose meaning stores disagree."""
 _LARGE_NUMBERS: Final = tuple(str(2**bits - 1) for bits in (31, 53, 63))
 NUMBERS: Final = ("5", "0", "9", *_LARGE_NUMBERS)
 SHARED_PREFIX: Final = "fuzzfarm-"
@@ -35,7 +37,7 @@ SIMILAR_KEYS: Final = (
 )
 """Keys that a careless encoding, comparison or pattern takes for one another."""
 
-_UNUSUAL_VALUES: Final = (
+UNUSUAL_VALUES: Final = (
     " Two  Words ",
     "\tone\r\ntwo\n",
     "\0a\0b\0",
@@ -52,6 +54,11 @@ _SIZES: Final = (300, 1100, 5000, 70_000)
 """Sizes beyond the usual limits of a length field, a page and a buffer."""
 
 
+def is_usual(ttl: float | None) -> bool:
+    """Return whether every store takes a time to live, and neither rounds nor limits it."""
+    return ttl is None or (isinstance(ttl, int) and 0 < ttl <= max(SECONDS))
+
+
 def long_value(size: int, pattern: str = _PATTERNS[0]) -> str:
     """Return a text of about this many bytes, which a finding can write in a few characters."""
     return pattern * (size // len(pattern.encode()))
@@ -60,7 +67,7 @@ def long_value(size: int, pattern: str = _PATTERNS[0]) -> str:
 ANY_KEYS: Final = st.sampled_from((KEYS,) * len(SIMILAR_KEYS) + SIMILAR_KEYS)
 """The three keys of a test case. Half of the choices are the plain ones."""
 ANY_VALUE: Final = st.one_of(
-    st.sampled_from(_UNUSUAL_VALUES),
+    st.sampled_from(UNUSUAL_VALUES),
     st.builds(long_value, st.sampled_from(_SIZES), st.sampled_from(_PATTERNS)),
     st.text(st.characters(max_codepoint=0xFF), max_size=8),
 )

@@ -5,12 +5,13 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import re
+import struct
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NoReturn
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.kv.checks import rules
-from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     Effect,
     Model,
@@ -25,7 +26,7 @@ from fuzzfarm.targets.kv.interface import (
     Implementation,
     Pairs,
 )
-from fuzzfarm.targets.kv.subjects.shape import brief, is_number
+from fuzzfarm.targets.kv.subjects.shape import WRITES, brief, is_number
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule, watches
@@ -38,6 +39,8 @@ _SUMMARIES: Final = {
     "ttl": "the store reports a wrong time to live",
     "add": "add takes a live key for a missing one",
 }
+_REFUSALS: Final = (ValueError, TypeError, OverflowError, AssertionError, struct.error)
+"""The errors with which any code may reject an unusual time to live."""
 is_filling: Final = re.compile(r"k\d+").fullmatch
 """Returns a match for the keys that `fill` writes."""
 
@@ -64,7 +67,7 @@ class JudgedStore:
         with contextlib.ExitStack() as cleanup:
             timeline = self.timeline = cleanup.enter_context(subject.timeline())
             self.store = subject.open(timeline)
-            self.model = Model(subject.features, lambda: timeline.elapsed_s, subject.longest)
+            self.model = Model(subject, lambda: timeline.elapsed_s)
             self._cleanup = cleanup.pop_all()
 
     def get(self, key: str) -> object:
@@ -91,12 +94,17 @@ class JudgedStore:
         finally:
             self._is_quiet = was_quiet
 
-    def _make(self, name: str, *arguments: object) -> object:
+    def _make(self, name: str, *arguments: Any) -> object:
         """Call an operation whose result the story does not show."""
         if not self._is_quiet:
             self._record(self.subject.spelled(name, *arguments))
         self.log.add(name, *arguments)
-        return getattr(self.store, name)(*arguments)
+        try:
+            return getattr(self.store, name)(*arguments)
+        except _REFUSALS:
+            if name not in (*WRITES, "expire") or is_usual(arguments[-1]):
+                raise
+            return REJECTED
 
     def _ask(self, name: str, *arguments: object) -> object:
         """Call an operation whose line in the story has to wait for its result."""
@@ -193,7 +201,7 @@ class JudgedStore:
         is_early = entry.deadline_s is None or self.timeline.elapsed_s + result < entry.deadline_s
         return LOSES if is_early else KEEPS
 
-    def _require_full(self, key: str, value: str, ttl: int | None) -> None:
+    def _require_full(self, key: str, value: str, ttl: float | None) -> None:
         """Raise Violation if a new store takes twice as much as the one that rejected a write."""
         if not self._has_room(key, value):
             self._record("the store rejects that")
@@ -209,6 +217,10 @@ class JudgedStore:
 
         With that margin, the check need not know how the store accounts for its memory.
         """
+        is_full = key not in self.model.held and len(self.model.held) >= len(KEYS)
+        is_unknown = self.model.is_crowded or (is_full and not self.subject.features.capacity)
+        if is_unknown and not self.subject.is_strict:
+            return False  # a part of the store, such as a shard, may be full
         pairs = tuple(
             (f"other{number}".ljust(size_of(name), "x"), text)
             for number, (name, text) in enumerate(2 * [*self.model.held.items(), (key, value)])

@@ -5,12 +5,13 @@ A key may have several states near its deadline, or after an eviction. A result 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_eviction import EvictionOrder
-from fuzzfarm.targets.kv.interface import UNKNOWN, Features
+from fuzzfarm.targets.kv.interface import UNKNOWN, Implementation
 
 PLAIN_SIZE: Final = max(map(len, KEYS)) + max(map(len, VALUES))
 """The size in bytes of the largest entry with a plain key and a plain value."""
@@ -23,6 +24,8 @@ class ExpiringValue(NamedTuple):
 
     value: str
     deadline_s: float | None = None
+    is_loose: bool = False
+    """Whether the key may be gone at any earlier time, because stores disagree on its deadline."""
 
 
 class Listed(NamedTuple):
@@ -38,15 +41,19 @@ Effect = Callable[[State], Iterable[tuple[object, State]]]
 
 
 class Model:
-    """The possible contents of a store. `now_s` returns the virtual time.
+    """The possible contents of a store. `now_s` returns the virtual time."""
 
-    The store has shown that it holds a few entries of the size `longest`.
-    """
-
-    def __init__(self, features: Features, now_s: Callable[[], float], longest: int = 0) -> None:
-        self._features = features
+    def __init__(self, subject: Implementation, now_s: Callable[[], float]) -> None:
+        features = self._features = subject.features
         self._now_s = now_s
-        self._longest = longest
+        self._longest = subject.longest
+        self._is_strict = subject.is_strict
+        self._has_gone_back = False
+        self.precision = features.precision
+        self.is_crowded = subject.is_small
+        """Whether the store may have reached a limit that it has not declared."""
+        self._changed: set[str] = set()
+        """The keys whose states have changed since they could last be evicted."""
         self._largest_written = 0
         self._traces: dict[str, set[str]] = {}
         """The values of each key that a lazy store may still list after they have expired."""
@@ -60,13 +67,33 @@ class Model:
         """The keys that only the feature `evicts` has protected from an eviction."""
         self.has_swept = False
 
-    def deadline(self, seconds: float | None) -> float | None:
-        """Return the deadline of a key that gets this time to live now."""
-        seconds = seconds or self._features.lifetime
-        if not seconds:
-            return None
+    def entry(self, value: str, ttl: float | None) -> ExpiringValue:
+        """Return the state of a key that gets this value and this time to live now."""
+        seconds = self._features.lifetime if ttl is None else ttl
+        if ttl is None and not seconds:
+            return ExpiringValue(value)
+        is_exact = is_usual(ttl) or (self._is_strict and seconds > 0)
+        # A store may round a fraction down to 0, which may mean for ever.
+        if self._has_gone_back or (seconds < 1 and not is_exact):
+            return ExpiringValue(value, is_loose=True)
+        if not is_exact:
+            return ExpiringValue(value, self._now_s() + math.ceil(seconds), is_loose=True)
+        self.note_duration(seconds)
         self.deadlines.add(deadline_s := self._now_s() + seconds)
-        return deadline_s
+        return ExpiringValue(value, deadline_s)
+
+    def note_duration(self, seconds: float) -> None:
+        """Allow for a store that counts whole seconds, once a time has a fraction."""
+        features = self._features
+        if seconds % 1 and not (features.precision % 1 or features.lifetime % 1):
+            self.precision = features.precision + 1
+
+    def forget_deadlines(self) -> None:
+        """Record that no deadline is certain from now on. An expired key may even come back."""
+        self._has_gone_back = True
+        for key, traces in self._traces.items():
+            if any(state is None or state.deadline_s is not None for state in self._states[key]):
+                self._states[key] = [ExpiringValue(old, is_loose=True) for old in sorted(traces)]
 
     def states(self, key: str) -> list[State]:
         """Return the states in which a key may be now."""
@@ -74,11 +101,13 @@ class Model:
         for state in self._states.get(key, [None]):
             if state is None or state.deadline_s is None:
                 found.append(state)
-                continue
-            late_s = self._now_s() - state.deadline_s
-            if late_s < self._features.precision:
-                found.append(state)
-            if late_s > -self._features.precision or late_s >= 0:  # the precision may be 0
+            else:
+                late_s = self._now_s() - state.deadline_s
+                if late_s < self.precision:
+                    found.append(state)
+                if late_s > -self.precision or late_s >= 0:  # the precision may be 0
+                    found.append(None)
+            if state is not None and state.is_loose:
                 found.append(None)
         return list(dict.fromkeys(found))
 
@@ -105,12 +134,23 @@ class Model:
             # Near a deadline, one method may miss a key that another still finds.
             after += (state for state in states if state and self._is_near(state))
         self._states[key] = after
+        self._changed.add(key)
         return []
 
     def _is_near(self, entry: ExpiringValue) -> bool:
-        if entry.deadline_s is None:
-            return False
-        return abs(self._now_s() - entry.deadline_s) < self._features.precision
+        if entry.is_loose or entry.deadline_s is None:
+            return entry.is_loose
+        return abs(self._now_s() - entry.deadline_s) < self.precision
+
+    def write(self, key: str, entry: ExpiringValue) -> None:
+        """Record a write that the store has accepted."""
+        before = self.states(key)
+        self.apply(key, UNKNOWN, lambda _: [(None, entry)])
+        size = size_of(entry.value)
+        if self._is_strict and all(old and size_of(old.value) >= size for old in before):
+            self._traces[key] = {entry.value}  # an overwrite needs no room, so it evicts nothing
+        else:  # a write that has expired at once may leave the trace of an earlier one
+            self.hold(key, entry.value, is_certain=not (entry.is_loose and None in before))
 
     def hold(self, key: str, value: str, *, is_certain: bool = True) -> None:
         """Record a write, or one that may have happened. A full store may then evict a key."""
@@ -121,17 +161,19 @@ class Model:
             self.held[key] = max(value, self.held.get(key, ""), key=len)
             self._traces.setdefault(key, set()).add(value)
         self._largest_written = max(self._largest_written, size_of(key + value))
+        self.is_crowded |= not self._features.capacity and len(self.held) > _FEW
         self.allow_eviction(self._evictable())
 
     def allow_eviction(self, keys: Iterable[str]) -> None:
         """Record that these keys may be gone."""
-        for key in keys:
+        for key in self._changed.intersection(keys):
+            self._changed.remove(key)
             if None not in self._states[key]:
                 self._states[key].append(None)
 
     def _evictable(self) -> Iterable[str]:
         capacity = self._features.capacity
-        if self._may_lack_memory():
+        if self.is_crowded or self._may_lack_memory():
             return self.held
         if not 0 < capacity < len(self.held):
             return ()

@@ -7,13 +7,15 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import sys
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine import in_process_listings
-from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import JudgedStore, reading
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     PLAIN_SIZE,
@@ -21,6 +23,7 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     State,
     value_in,
 )
+from fuzzfarm.targets.kv.explaining.loops import writes_of
 from fuzzfarm.targets.kv.interface import (
     OF_WHOLE_STORE,
     REJECTED,
@@ -31,6 +34,7 @@ from fuzzfarm.targets.kv.interface import (
 from fuzzfarm.targets.kv.subjects.shape import brief, is_number
 from fuzzfarm.targets.toolkit import costs
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.rules import depends_on
 
 _LEAST_OVERFLOW: Final = 2**31
@@ -64,6 +68,20 @@ class About:
 
 class StoreSteps(JudgedStore):
     """One test case of a store. A step has the name and the arguments of its entry in the log."""
+
+    def attempt(self, operation: Operation) -> None:
+        """Make a step without a verdict. One that raises may have had a part of its effect."""
+        try:
+            getattr(self, operation.name)(*operation.arguments)
+        except Violation:
+            return
+        except (ProgramCrash, MemoryError):
+            raise
+        except Exception:  # another claim judges this call
+            for key, value in writes_of(operation):
+                self._write_perhaps(key, ExpiringValue(value))
+            self.model.allow_eviction(self.model.held)
+            self.model.forget_deadlines()
 
     def remove_stale(self, keys: Iterable[str]) -> None:
         """Delete keys that the store may share with earlier instances."""
@@ -122,6 +140,17 @@ class StoreSteps(JudgedStore):
         timers_before = self.timeline.timer_count
         self.timeline.wait(seconds)
         costs.charge(self.timeline.timer_count - timers_before)
+        self.model.note_duration(seconds)
+        usual_s = max(*SECONDS, self.subject.features.lifetime) + 2 * self._step_s
+        if seconds > usual_s and not self.subject.is_strict:
+            self.model.allow_eviction(self.model.held)  # a cache may have a long default lifetime
+
+    def clock_back(self, seconds: float) -> None:
+        """Move the wall clock back."""
+        self.log.add("clock_back", seconds)
+        self._record(f"the clock goes back by {seconds:g} s")
+        self.timeline.set_back(seconds)
+        self.model.forget_deadlines()
 
     def reach_deadline(self, late: int) -> None:
         """Advance the clock to the next deadline, or to just after or before it."""
@@ -129,12 +158,16 @@ class StoreSteps(JudgedStore):
         now_s = self.timeline.elapsed_s
         self.wait(min((time_s - now_s for time_s in times if time_s > now_s), default=0))
 
-    def set(self, key: str, value: str, ttl: int | None) -> None:
+    def set(self, key: str, value: str, ttl: float | None) -> None:
         """Write a key. Without a time to live, that removes an earlier deadline."""
-        ttl = self._ttl_for("set", ttl)
+        ttl = self.subject.fitted_ttl("set", ttl)
         if len(value) > PLAIN_SIZE:
             depends_on("max-memory")
-        if self._make("set", key, value, ttl) is REJECTED:
+        result = self._make("set", key, value, ttl)
+        if not is_usual(ttl) and (result is REJECTED or result is False):
+            self._write_perhaps(key, ExpiringValue(value, is_loose=True))
+            return
+        if result is REJECTED:
             with rules.HAS_ROOM:
                 self._require_full(key, value, ttl)
             # Some stores drop the old value, so that it cannot be read after a failed update.
@@ -142,20 +175,16 @@ class StoreSteps(JudgedStore):
             self.model.order.note_possible_use(key)
             return
         self.model.order.note_write(key, is_new=key not in self.model.held)
-        self._write(key, value, ttl)
+        self.model.write(key, self.model.entry(value, ttl))
 
-    def _ttl_for(self, name: str, ttl: int | None) -> int | None:
-        return ttl if name in self.subject.timed else None
-
-    def _write(self, key: str, value: str, ttl: int | None) -> None:
-        entry = ExpiringValue(value, self.model.deadline(ttl))
-        self.model.apply(key, UNKNOWN, lambda _: [(None, entry)])
-        self.model.hold(key, value)
-
-    def add(self, key: str, value: str, ttl: int | None) -> None:
+    def add(self, key: str, value: str, ttl: float | None) -> None:
         """Write a key unless it is there. One that has expired is not there."""
-        ttl = self._ttl_for("add", ttl)
-        entry = ExpiringValue(value, self.model.deadline(ttl))
+        ttl = self.subject.fitted_ttl("add", ttl)
+        if not is_usual(ttl):
+            self._make("add", key, value, ttl)
+            self._write_perhaps(key, ExpiringValue(value, is_loose=True))
+            return
+        entry = self.model.entry(value, ttl)
         may_be_missing = None in self.model.states(key)
         self.model.order.note_possible_use(key)
         result = self._ask("add", key, value, ttl)
@@ -184,14 +213,21 @@ class StoreSteps(JudgedStore):
         self.model.release(key)
         self._call("pop", (key,), lambda state: [(value_in(state), None)])
 
-    def expire(self, key: str, seconds: int) -> None:
+    def expire(self, key: str, seconds: float) -> None:
         """Give a key a new deadline. That must not bring an expired key back."""
-        deadline_s = self.model.deadline(seconds)
+        if not is_usual(seconds):
+            self._make("expire", key, seconds)
+            self.model.order.note_possible_use(key)
+            self.model.apply(
+                key, UNKNOWN, lambda old: [(None, old and ExpiringValue(old.value, is_loose=True))]
+            )
+            return
+        renewed = self.model.entry("", seconds)
 
         def effect(state: State) -> list[tuple[object, State]]:
             if state is None:
                 return [(False, None)]
-            return [(True, ExpiringValue(state.value, deadline_s))]
+            return [(True, renewed._replace(value=state.value))]
 
         self._call("expire", (key, seconds), effect)
 
@@ -199,10 +235,12 @@ class StoreSteps(JudgedStore):
         """Read the time that a key has left."""
 
         def effect(state: State) -> list[tuple[object, State]]:
+            if state is not None and state.is_loose:
+                return [(About(0, math.inf), state)]
             if state is None or state.deadline_s is None:
                 return [(None, state)]
             left_s = state.deadline_s - self.timeline.elapsed_s
-            return [(About(left_s, self.subject.features.precision), state)]
+            return [(About(left_s, self.model.precision), state)]
 
         self._call("ttl", (key,), effect)
 
@@ -213,11 +251,11 @@ class StoreSteps(JudgedStore):
             return
         if None in states and any(state and not is_number(state.value) for state in states):
             return  # near its deadline, `incr` may fail on a text that `get` no longer finds
-        new_deadline_s = self.model.deadline(None)
+        counter = self.model.entry(str(by), None)
 
         def effect(state: State) -> list[tuple[object, State]]:
             if state is None:
-                started = (by, ExpiringValue(str(by), new_deadline_s))
+                started = (by, counter)
                 # Only a store that holds nothing cannot be full, and it may reject an unusual key.
                 if self.subject.starts_counters and not self.model.held and key in KEYS:
                     return [started]
@@ -262,18 +300,19 @@ class StoreSteps(JudgedStore):
                 return
         self._blame("get_many", keys, line, correct, self._rule_for("get_many", *keys))
 
-    def set_many(self, pairs: Pairs, ttl: int | None) -> None:
+    def set_many(self, pairs: Pairs, ttl: float | None) -> None:
         """Write several keys at once. A store that rejects the batch may have written a part."""
-        ttl = self._ttl_for("set_many", ttl)
+        ttl = self.subject.fitted_ttl("set_many", ttl)
         self.model.order.note_possible_use(*dict(pairs))
         is_rejected = self._make("set_many", pairs, ttl) is REJECTED
         for key, value in pairs:
             if is_rejected:
-                self._write_perhaps(key, ExpiringValue(value, self.model.deadline(ttl)))
+                self._write_perhaps(key, self.model.entry(value, ttl))
             else:
-                self._write(key, value, ttl)
+                self.model.write(key, self.model.entry(value, ttl))
 
     def _write_perhaps(self, key: str, entry: ExpiringValue) -> None:
+        self.model.order.note_possible_use(key)
         self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, entry), (None, None)])
         self.model.hold(key, entry.value, is_certain=False)
 

@@ -1,0 +1,151 @@
+"""The comparison of two versions of the user's node. An input is a scenario.
+
+Only settled answers are compared, and only if they are the same with two seeds.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import histories
+from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, replaced
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.gossip.checks.scenario import story_of
+from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
+from fuzzfarm.targets.gossip.inputs import scenarios
+from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, SETTLE
+from fuzzfarm.targets.gossip.interface import EVENTUAL
+from fuzzfarm.targets.gossip.simulation import Simulation
+from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.toolkit import drawing, features
+from fuzzfarm.targets.toolkit.calls import Ending
+from fuzzfarm.targets.toolkit.claims import Claim
+from fuzzfarm.targets.toolkit.token_mutations import Words
+
+_LEAVES_WITHIN_TICKS: Final = 10
+_PROMPT_TICKS: Final = 4
+"""The ticks in which the base has to notice a leave, so that the change gets time to spare."""
+_CHANGES: Final = ("write", "delete")
+
+
+def _undeclared(subject: OwnNodes, operations: Sequence[Operation], ticks: int) -> dict[str, Any]:
+    """Return the further features that some steps need. A leave may take this many ticks."""
+    needs = {
+        **dict.fromkeys(("partition", "pause"), ("heals", True)),
+        **dict.fromkeys(_CHANGES, ("map", EVENTUAL)),
+        **dict.fromkeys(
+            ("leave", "notices_departure"), ("leaves_within", ticks * subject.features.tick)
+        ),
+        "move": ("moves", True),
+        "move_clock": ("clock_jumps", True),
+        "start_stranger": ("secret", True),
+    }
+    wanted = dict(needs[name] for name, _ in operations if name in needs)
+    return {name: value for name, value in wanted.items() if not getattr(subject.features, name)}
+
+
+def _send(subject: OwnNodes, data: bytes) -> list[Step]:
+    operations = FORMAT.decode(data)
+    more = _undeclared(subject, operations, _PROMPT_TICKS)
+    if "leaves_within" in more and _notices_kill_promptly(subject):
+        return []  # a longer timeout would look like a broken leave
+    subject = dataclasses.replace(subject, features=dataclasses.replace(subject.features, **more))
+    try:
+        first, second = ([*_steps(subject, story_of(subject, operations, n))] for n in range(2))
+    except MisfitError:  # the node lacks the methods for a feature
+        return []
+    return first if ascii(first) == ascii(second) else []
+
+
+def _notices_kill_promptly(subject: OwnNodes) -> bool:
+    wait = Operation("run", (_PROMPT_TICKS * subject.features.tick,))
+    story = [*story_of(subject, (), 0), Operation("kill", ("a",)), wait]
+    with simulation_for(subject, story) as simulation:
+        _, error = play(simulation, story)
+        return error is None and simulation.views() == {"b": ["b"]}
+
+
+def _steps(subject: OwnNodes, story: Sequence[Operation]) -> Iterator[Step]:
+    """Yield the calls of a story up to its first failure, with the answers after each `settle`."""
+    names = [name for name, _ in story if name != "run_until_noticed"]
+    changes = [at for at, name in enumerate(names) if name in _CHANGES]
+    is_ordered = all(names[at - 1] == names[at + 1] == SETTLE.name for at in changes)
+    with simulation_for(subject, story) as simulation:
+        for name, arguments in story[1:]:
+            shown = () if name == SETTLE.name else arguments
+            line = f"cluster.{name}({', '.join(map(repr, shown))})"
+            try:
+                getattr(simulation, name)(*arguments)
+                yield Step(line)
+                if name in (SETTLE.name, "notices_departure"):
+                    yield from _answers(simulation, has_map=bool(changes), is_ordered=is_ordered)
+            except MisfitError:
+                raise
+            except Exception as error:  # this is the answer
+                yield Step(line, Ending.EXCEPTION, error)
+                return
+            if simulation.violation is not None:
+                yield Step("bool(cluster.problem)", Ending.RESULT, True)
+                return
+    yield Step("bool(cluster.problem)", Ending.RESULT, False)
+
+
+def _answers(simulation: Simulation, *, has_map: bool, is_ordered: bool) -> Iterator[Step]:
+    yield Step("cluster.views()", Ending.RESULT, simulation.views())
+    if has_map and is_ordered:
+        yield Step(f"cluster.values({KEY!r})", Ending.RESULT, simulation.values(KEY))
+    elif has_map:  # any of the concurrent writes may win
+        count = len({*simulation.values(KEY).values()})
+        yield Step(f"len(set(cluster.values({KEY!r}).values()))", Ending.RESULT, count)
+
+
+def _mutate(_subject: OwnNodes, data: bytes, _words: Words, rng: random.Random) -> bytes:
+    operations = FORMAT.decode(data)
+    at = rng.randint(1, len(operations))
+    operations[at : at + rng.randint(0, 1)] = scenarios.steps(drawing.from_random(rng))
+    return FORMAT.encode(operations)
+
+
+def _claims(subject: OwnNodes, data: bytes) -> Iterator[Claim]:
+    """Yield the scenario up to each `settle`, with all features and with only the declared ones."""
+    operations = FORMAT.decode(data)
+    ends = (at for at, operation in enumerate(operations) if operation == SETTLE)
+    for end in (*ends, len(operations)):
+        more = _undeclared(subject, operations[:end], _LEAVES_WITHIN_TICKS)
+        lines = (features.declaration(name.replace("_", "-"), more[name]) for name in sorted(more))
+        for declarations in dict.fromkeys(((), tuple(lines))):
+            yield Claim("scenario", FORMAT.encode(operations[:end]), declarations)
+
+
+def _smaller(data: bytes) -> Iterator[bytes]:
+    start, *steps = FORMAT.decode(data)
+    yield from (FORMAT.encode([start, *fewer]) for fewer in histories.shorter(steps))
+    if start.arguments[0] > 2:
+        yield FORMAT.encode([start._replace(arguments=(2, start.arguments[1])), *steps])
+
+
+def _smaller_claims(claim: Claim) -> Iterator[Claim]:
+    """Yield the claim with fewer steps, and with seeds for which the base has not been asked."""
+    operations = FORMAT.decode(claim.data)
+    count, seed = operations[0].arguments
+    if seed < scenarios.MOST_SEED:
+        start = Operation("start", (count, scenarios.MOST_SEED + seed))
+        yield claim._replace(data=FORMAT.encode(replaced(operations, 0, start)))
+    yield from (claim._replace(data=data) for data in _smaller(claim.data))
+
+
+COMPARISON: Final = Comparison(
+    examples=lambda _subject: scenarios.examples(),
+    draw=lambda _subject, rng: scenarios.build(drawing.from_random(rng)),
+    mutate=_mutate,
+    send=_send,
+    claims=_claims,
+    smaller_claims=_smaller_claims,
+    smaller=_smaller,
+    cost=10,
+    work_factor=8,
+)
