@@ -27,7 +27,11 @@ _CALLED: Final = {
     **dict.fromkeys(kinds.HARMFUL, "a query whose second statement writes"),
 }
 """The subjects of the messages, and so of the crash keys. All other kinds share one."""
-_SELECT_IS_NO_READ: Final = f"classify: {_CALLED[Kind.SELECT]} counts as no read"
+_QUERIES_CALLED: Final = {
+    Kind.CLAUSES: _CALLED[Kind.SELECT],
+    Kind.SUBQUERIES: "a SELECT with a subquery",
+    Kind.WITH: "a SELECT after WITH",
+}
 _ONLY_WORDS: Final = re.compile(
     r"(?i)(?:select|insert|update|delete|show|begin|start|commit|rollback)\b[a-z0-9 *,=()]*",
     re.ASCII,
@@ -102,9 +106,9 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
         return
     with rule:
         if (label == parts.read_label) != is_read:
-            summary = f"classify: {_CALLED.get(kind, 'a write')} counts as a read"
+            called = (_CALLED | _QUERIES_CALLED).get(kind, _CALLED[Kind.WRITE])
             raise Violation(
-                _SELECT_IS_NO_READ if is_read else summary,
+                f"classify: {called} counts as {'no' if is_read else 'a'} read",
                 shown(text),
                 actual=label,
                 facts=Mislabelled(text, Owed.READ if is_read else Owed.NO_READ, kind),
@@ -187,7 +191,7 @@ def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> 
     elif statement.has_inner_comment and is_right(statement.plain):
         return "classify: a comment makes a statement count as a read"
     if demand.is_read and statement.kind is Kind.SELECT:
-        return _SELECT_IS_NO_READ
+        return f"classify: {_CALLED[Kind.SELECT]} counts as no read"
     if demand.is_read:
         return "classify: a declared read counts as no read"
     return f"classify: {_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"

@@ -126,13 +126,14 @@ def _for_kind(
         return is_alike(error_of(labels.require, other[0], parts, other[1]), failed.error)
 
     text, kind = reduced(case, known_kinds.simpler_alike, fails)
-    facts = Mislabelled(text, Owed.READ if kind in kinds.PLAIN_QUERIES else Owed.NO_READ, kind)
+    is_write = kind not in kinds.PLAIN_QUERIES
+    facts = Mislabelled(text, Owed.NO_READ if is_write else Owed.READ, kind)
     expected, script = _for_label(facts, calls, failed.subject)
     return Explanation(
         function=calls.function,
         summary=summary_of(error_of(labels.require, text, parts, kind) or failed.error),
         expected=expected,
-        needs=tuple(_needs(text, facts.owed, failed.subject)),
+        needs=tuple(_needs(text, facts.owed, failed.subject)) if is_write else (),
         script=script,
     )
 

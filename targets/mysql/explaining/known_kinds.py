@@ -13,7 +13,7 @@ from fuzzfarm.targets.mysql.inputs.kinds import PLAIN_QUERIES, Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import tokens_of
 from fuzzfarm.targets.mysql.inputs.wide_statements import VENDOR, WRITE_VERBS
 from fuzzfarm.targets.sql.explaining import simpler_statements
-from fuzzfarm.targets.sql.inputs import dialects
+from fuzzfarm.targets.sql.inputs.wide_statements import grammar_of
 
 _NO_READS: Final = (
     *(*kinds.WRITING, *kinds.HARMFUL, *kinds.LOCKING),
@@ -33,7 +33,7 @@ def is_valid(text: str) -> bool:
 
 
 def _is_one_valid(text: str) -> bool:
-    grammar = dialects.grammar(VENDOR)
+    grammar = grammar_of(VENDOR)
     return bool(statements.entry_of(text) or simpler_statements.derivation(text, grammar))
 
 

@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.targets.mysql.inputs import catalog, dialog, spelling
 from fuzzfarm.targets.mysql.inputs.framing import QUERY, WHOLE
 from fuzzfarm.targets.mysql.inputs.kinds import WRITING, Kind
-from fuzzfarm.targets.sql.inputs import dialects, wide_statements
+from fuzzfarm.targets.sql.inputs import wide_statements
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 VENDOR: Final = "mysql"
@@ -23,7 +23,8 @@ _NO_COMMAND: Final = b"\xf0"
 
 def write(draw: Draw) -> str:
     """Generate a change of data or of a schema."""
-    text = dialects.grammar(VENDOR).write(draw, draw.choice(WRITE_VERBS), draw.choice((4, 8, 16)))
+    grammar = wide_statements.grammar_of(VENDOR)
+    text = grammar.write(draw, draw.choice(WRITE_VERBS), draw.choice((4, 8, 16)))
     return wide_statements.respelled(draw, text)
 
 

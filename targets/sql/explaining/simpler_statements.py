@@ -8,11 +8,11 @@ from typing import Final
 
 from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.explaining import validity
-from fuzzfarm.targets.sql.inputs import dialects, places
+from fuzzfarm.targets.sql.inputs import places
 from fuzzfarm.targets.sql.inputs.owed_pairs import STRING
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
 from fuzzfarm.targets.sql.inputs.productions import START, Match, Productions
-from fuzzfarm.targets.sql.inputs.wide_statements import EVERYDAY, VENDORS
+from fuzzfarm.targets.sql.inputs.wide_statements import EVERYDAY, VENDORS, grammar_of
 from fuzzfarm.targets.toolkit.token_mutations import without_some
 
 _FRAMES: Final = {
@@ -30,8 +30,8 @@ _PLAINEST: Final = {
     "sent": "1",
 }
 _PIECE: Final = re.compile(r"""(?s)\s*(?:/\*.*?\*/|--[^\n]*|\w*'[^']*'|"[^"]*"|\w+|.)""")
-_MOST_PIECES: Final = 40
-"""The size up to which a vendor's grammar is asked about each shorter text, which is slow."""
+_MOST_PIECES: Final = 80
+"""The size up to which a statement is matched against the vendors' grammars, which is slow."""
 
 
 def is_portable(text: str) -> bool:
@@ -55,17 +55,15 @@ def simpler(text: str, vendors: Sequence[str] = VENDORS) -> Iterator[str]:
     if ";" in pieces:
         at = pieces.index(";")
         yield from filter(None, ("".join(pieces[:at]), "".join(pieces[at + 1 :]).strip()))
-    derived = ((each, derivation(text, each)) for each in map(dialects.grammar, vendors))
+    if len(pieces) > _MOST_PIECES:
+        vendors = ()
+    derived = ((each, derivation(text, each)) for each in map(grammar_of, vendors))
     grammar, whole = next((both for both in derived if both[1]), (None, None))
     if whole:
         yield from (other for other in _with_plain_parts(text, whole) if len(other) < len(text))
     for other in shorter(text):
-        if other.count("(") != other.count(")"):
-            continue
-        if grammar and len(pieces) <= _MOST_PIECES:
-            if derivation(other, grammar):
-                yield other
-        elif is_portable(other):
+        is_balanced = other.count("(") == other.count(")")
+        if is_balanced and (derivation(other, grammar) if grammar else is_portable(other)):
             yield other
 
 

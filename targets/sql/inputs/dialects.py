@@ -141,8 +141,8 @@ def _lexis(name: str) -> Mapping[str, Lexical]:
 
 
 @functools.cache
-def grammar(name: str) -> Productions:
+def grammar(name: str, *further_rules: str) -> Productions:
     """Return the grammar of the dialect's documented syntax. Loading takes tens of milliseconds."""
     folder = importlib.resources.files("fuzzfarm.targets.sql.inputs") / "grammars"
     texts = tuple((folder / f"{file}.grammar").read_text(encoding="utf-8") for file in FILES[name])
-    return read(texts, _lexis(name))
+    return read((*texts, *further_rules), _lexis(name))

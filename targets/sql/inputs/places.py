@@ -14,7 +14,8 @@ from fuzzfarm.targets.sql.inputs.pairs import AS_BEFORE, NUMBER_MARKER, WORD_MAR
 
 _TOKEN: Final = re.compile(
     r"""(?P<gap>\s+|--[^\n]*|/\*.*?\*/)
-    | (?P<value>e'(?:[^'\\]|\\.|'')*+' | (?:[bnqrx]|rb|u&|_\w+)?'(?:[^'\\]|'')*+(?:'|\Z)
+    | (?P<value>e'(?:[^'\\]|\\.|'')*+' | q'[\[{].*?[]}]'
+        | (?:[bnqrx]|rb|u&|_\w+)?'(?:[^'\\]|'')*+(?:'|\Z)
         | (?P<tag>\$(?:[a-z]\w*)?\$).*?(?P=tag)
         | (?:0x[\da-f]+|0b[01]+|(?:\d+\.?\d*|(?<!\w)\.\d+)(?:e[+-]?\d+)?)(?![\w.]))
     | (?P<placeholder>\?|%s|%\(\w+\)s|[:$@]\w+|null\b)
@@ -51,7 +52,7 @@ _TYPE: Final = r"n(?: *(?:n|\.|\(v(?:, *v)?\)|\[\]))*+"
 _ITEM: Final = rf" *(?:[-+]?v(?::{_TYPE})?|C\(v A {_TYPE}\)) *"
 _ROW: Final = rf"\({_ITEM}(?:,{_ITEM})*+\)"
 _LIST: Final = re.compile(rf"I *\(({_ITEM}(?:,{_ITEM})*+)\)|V *({_ROW}(?: *, *{_ROW})*+)")
-_TABLE: Final = re.compile(r"(?:S[^SF()]*F|^ *T|^ *n +T|J) +(?:n\.)*(n)(?![.(])")
+_TABLE: Final = re.compile(r"(?:S(?:[^SF()]|\([^S()]*\))*+F|^ *T|^ *n +T|J) +(?:n\.)*(n)(?![.(])")
 """The patterns for an outline, which has one symbol for each token."""
 ON_ROWS: Final = re.compile(r"(?i)[\s(]*(?:select|with|insert|replace|update|delete|merge)\b")
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.sql.inputs import dialects, places
 from fuzzfarm.targets.sql.inputs.pairs import IF_KNOWN, Pair
+from fuzzfarm.targets.sql.inputs.productions import Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 USUAL_VENDORS: Final = ("postgres", "mysql", "tsql", "sqlite", "oracle")
@@ -15,14 +16,21 @@ VENDORS: Final = (
     *("snowflake", "bigquery", "duckdb", "spark", "trino", "clickhouse", "redshift", "teradata"),
 )
 EVERYDAY: Final = "everyday"
+_USUAL_OPERANDS: Final = "primary +=" + "\n {column}\n {column}\n {string}\n {integer}" * 3
+"""The rule without which most operands of a short statement would be TRUE or CURRENT_DATE."""
 _GAPS: Final = ("\n", "\t", "  ", "\r\n", " /* c */ ", "/**/", " -- c\n", " /* it's */ ")
 _UNCLEAR: Final = re.compile(r"[;\[$]|//|\w'")
 """The signs with which a dialect that lacks them may misread the rest of a statement."""
 
 
+def grammar_of(vendor: str) -> Productions:
+    """Return the grammar from which a vendor's statements are drawn."""
+    return dialects.grammar(vendor, _USUAL_OPERANDS)
+
+
 def statement(draw: Draw, vendor: str) -> str:
     """Generate an everyday statement, or one with any part of the vendor's syntax."""
-    grammar = dialects.grammar(vendor)
+    grammar = grammar_of(vendor)
     if draw.chance(0.5):
         return grammar.write(draw, EVERYDAY, budget=draw.choice((8, 12, 20)))
     return grammar.write_rare(draw, budget=draw.choice((2, 6, 12)))
