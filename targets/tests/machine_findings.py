@@ -18,7 +18,8 @@ MOST_LINES = 50
 
 def machine_of(target, code, declarations=""):
     """Return the state machine for a sample, and its subject."""
-    (job,), subject = own_code.jobs(target, code, declarations)
+    jobs, subject = own_code.jobs(target, code, declarations)
+    (job,) = (job for job in jobs if job.check.is_state_machine)
     return load(job.check.machine)(subject), subject
 
 

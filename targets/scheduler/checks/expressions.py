@@ -154,7 +154,7 @@ def _require_zone(probe: Probe, answer: object) -> None:
 
 
 def _knows_terms(state: NextTimes, probe: Probe) -> bool:
-    """Return whether the code reads each unusual term rightly by itself, in three months.
+    """Return whether the code reads each unusual term rightly by itself, at three dates.
 
     Otherwise the term is invalid in the code's dialect, and an invalid expression may be accepted.
     """
@@ -164,7 +164,7 @@ def _knows_terms(state: NextTimes, probe: Probe) -> bool:
     if len(fields) == len(_MIDNIGHT):
         terms = ((at, term) for at, text in enumerate(fields) for term in text.split(","))
         lone = [" ".join(replaced(_MIDNIGHT, at, term)) for at, term in terms]
-    for expression, days in itertools.product(lone, (0, 61, 153)):
+    for expression, days in itertools.product(lone, (0, 75, 146)):
         alone = Probe(expression, start_s=PLAIN_START_S + days * 86_400)
         if not is_portable(alone, features):
             after = moment_of(alone.start_s)

@@ -266,5 +266,5 @@ def test_a_current_package_passes_on_simple_expressions(package: str) -> None:
 def test_every_reference_of_the_target_can_be_loaded() -> None:
     for name, check in TARGET.checks.items():
         for part in ("strategy", "check", "machine"):
-            if hasattr(check, part):
+            if getattr(check, part, None):
                 references.load(getattr(check, part), name)

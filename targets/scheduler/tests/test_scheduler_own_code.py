@@ -31,9 +31,9 @@ def violation_of(code, declarations="", seed=1):
     return raised.value
 
 
-def test_one_check_tests_either_shape():
+def test_the_same_checks_test_either_shape():
     selected, _ = own_code.jobs("scheduler", samples.naive)
-    assert len(selected) == 1
+    assert {job.check_name for job in selected} == {"due", "expressions"}
 
 
 @pytest.mark.parametrize(

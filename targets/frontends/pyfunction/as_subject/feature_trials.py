@@ -142,7 +142,7 @@ class FeatureTrials:
                     raise _OwnBug from case.error
                 crashes += 1  # it is no evidence against the feature
             elif trial.inputs and cases > fewest and _key_of(case.error) in self.open_crashes:
-                crashes += 1  # the inputs that were chosen to refute the feature have passed
+                pass  # its own inputs have passed, and this one hides no other
             elif self._refutes(line, case, judged + 1):
                 return False
             else:
@@ -186,11 +186,12 @@ class FeatureTrials:
         error = case.error
         assert error is not None, "only a failure refutes a feature"
         line = features.last_needed([*self._held(), tried], case.use.needed_by(error))
-        if line is None:
+        is_open = _key_of(error) in self.open_crashes
+        if line is None or (is_open and line != tried):
             return False
         if line != tried:
             cases += self.results[line]["cases"]
-        if _key_of(error) in self.open_crashes:
+        if is_open:
             self._settle(line, Holding.UNDECIDED, cases, features.BLOCKED)
         else:
             self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
