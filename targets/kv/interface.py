@@ -25,6 +25,7 @@ OPERATIONS: Final = (
 LISTINGS: Final = ("keys", "values", "items")
 OF_WHOLE_STORE: Final = ("length", *LISTINGS, "clear", "sweep")
 """The operations that reach keys which the caller does not name."""
+REOPENINGS: Final = ("reopen", "reopen_unclosed")
 LONGEST: Final = 1 << 17
 """The size in bytes of the longest entries that a sample tries."""
 Pairs = Sequence[tuple[str, str]]

@@ -30,7 +30,7 @@ def searched(target, code, declarations="", seed=1, examples=300):
     def search():
         machines.run(machine, examples, seed)
 
-    return _demonstrated(target, subject, search)
+    return demonstrated(target, subject, search)
 
 
 def played(target, code, declarations, steps):
@@ -45,10 +45,11 @@ def played(target, code, declarations, steps):
         finally:
             state.teardown()
 
-    return _demonstrated(target, subject, play)
+    return demonstrated(target, subject, play)
 
 
-def _demonstrated(target, subject, run):
+def demonstrated(target, subject, run):
+    """Return the demonstration of the failure that a function raises."""
     explainer = load(load(f"fuzzfarm.targets.{target}:TARGET").explainer)
     notes.record_with(lambda _line: None)
     try:

@@ -16,12 +16,11 @@ from fuzzfarm.targets.kv.checks.machine.in_process_judging import KEEPS, WRONG
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of, renamed, unfolded
 from fuzzfarm.targets.kv.inputs.histories import FORMAT, SETTINGS
-from fuzzfarm.targets.kv.interface import Aliases
+from fuzzfarm.targets.kv.interface import REOPENINGS, Aliases
 from fuzzfarm.targets.kv.subjects.code import with_limit
 from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-REOPENINGS: Final = ("reopen", "reopen_unclosed")
 _LONGEST_WAIT_S: Final = 100_000
 _LONGEST_WAIT_WITH_TIMERS_S: Final = 400
 """A store may do some work for each second that has passed, which is no hang."""
@@ -103,7 +102,7 @@ def playable(
             if name == "repeat":
                 write = _fitted(subject, Operation("set", (*arguments[:2], None)))
             yield Loop((write,), rounds=arguments[-1])
-        elif name in offered and NUMBERED not in named:
+        elif name in offered:
             yield Loop((_fitted(subject, operation),))
         if name == "close":
             return
@@ -111,8 +110,8 @@ def playable(
 
 def _fitted(subject: OwnStore, operation: Operation) -> Operation:
     prefix = "" if subject.is_private else SHARED_PREFIX
-    for key in sorted({*keys_of(operation)} - {*KEYS}):
-        operation = renamed(operation, key, subject.fitted_key(prefix + key))
+    unusual = {*keys_of(operation)} - {*KEYS}
+    operation = renamed(operation, {key: subject.fitted_key(prefix + key) for key in unusual})
     name, arguments = operation
     match operation:
         case ("set" | "add", (key, value, ttl)):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
@@ -33,7 +33,7 @@ class Loop(NamedTuple):
     def round(self, index: int) -> list[Operation]:
         """Return the operations of one round."""
         key = NUMBERED % (self.first + index)
-        return [renamed(operation, NUMBERED, key) for operation in self.body]
+        return [renamed(operation, {NUMBERED: key}) for operation in self.body]
 
 
 def keys_of(operation: Operation) -> tuple[str, ...]:
@@ -58,17 +58,16 @@ def writes_of(operation: Operation) -> Pairs:
     return ()
 
 
-def renamed(operation: Operation, old: str, new: str) -> Operation:
-    """Return the same operation with another key in place of one."""
-    names = {old: new}
+def renamed(operation: Operation, names: Mapping[str, str]) -> Operation:
+    """Return the same operation with new names for some keys."""
     match operation:
         case ("set_many", (pairs, ttl)):
             entries = {names.get(key, key): value for key, value in pairs}
             return Operation("set_many", (tuple(entries.items()), ttl))
         case ("get_many" | "delete_many", (keys,)):
             return Operation(operation.name, (tuple(names.get(key, key) for key in keys),))
-        case (name, (key, *rest)) if key == old:
-            return Operation(name, (new, *rest))
+        case (name, (key, *rest)) if key in names:
+            return Operation(name, (names[key], *rest))
     return operation
 
 
@@ -106,7 +105,7 @@ def folded(operations: Sequence[Operation]) -> list[Loop]:
 
 def _beginnings(operations: list[Operation], start: int) -> Iterator[Loop]:
     for key in filter(is_filling, keys_of(operations[start])):
-        yield Loop((renamed(operations[start], key, NUMBERED),), first=int(key[1:]))
+        yield Loop((renamed(operations[start], {key: NUMBERED}),), first=int(key[1:]))
     for size in range(1, _LONGEST_BODY + 1):
         yield Loop(tuple(operations[start : start + size]))
 

@@ -149,7 +149,7 @@ def _with_fewer_keys(story: list[Loop]) -> Iterator[list[Loop]]:
     unusual = [key for key in keys if key not in KEYS and not is_filling(key)]
     for new, old in (*itertools.product(KEYS, unusual), *itertools.combinations(KEYS, 2)):
         yield [
-            loop._replace(body=tuple(renamed(operation, old, new) for operation in loop.body))
+            loop._replace(body=tuple(renamed(operation, {old: new}) for operation in loop.body))
             for loop in story
         ]
 

@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import FakeC
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, UPTIME_S
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of
 from fuzzfarm.targets.kv.explaining.observing import Observation
-from fuzzfarm.targets.kv.interface import LISTINGS
+from fuzzfarm.targets.kv.interface import LISTINGS, REOPENINGS
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.literals import literal
@@ -23,8 +23,7 @@ from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 LONGEST_SLEEP_S: Final = 70
 """The real seconds that a test may wait for a store whose clock it cannot replace."""
-REOPENINGS: Final = ("reopen", "reopen_unclosed")
-_OPERATORS: Final = {
+OPERATORS: Final = {
     "__getitem__": "store[{0}]",
     "__setitem__": "store[{0}] = {1}",
     "__delitem__": "del store[{0}]",
@@ -229,8 +228,8 @@ class StoreScript:
         if key or operation.arguments[:1] == (NUMBERED,):
             arguments[0] = key or self.key(NUMBERED)
         arguments += (f"{keyword}={literal(value)}" for keyword, value in bound.keywords.items())
-        if method in _OPERATORS and len(arguments) <= 2:
-            call = _OPERATORS[method].format(*arguments)
+        if method in OPERATORS and len(arguments) <= 2:
+            call = OPERATORS[method].format(*arguments)
         else:
             call = self._awaited(method, f"store.{method}({', '.join(arguments)})")
         if self._seen.is_iterated_asynchronously(method):

@@ -12,7 +12,8 @@ from fuzzfarm.targets.kv.explaining import assertions
 from fuzzfarm.targets.kv.explaining.assertions import Absence, Demand, Marker
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, is_unusual, unfolded
 from fuzzfarm.targets.kv.explaining.observing import observe, written_keys
-from fuzzfarm.targets.kv.explaining.scripting import REOPENINGS, StoreScript, numbers
+from fuzzfarm.targets.kv.explaining.scripting import StoreScript, numbers
+from fuzzfarm.targets.kv.interface import REOPENINGS
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import UNUSUAL_SECONDS
 from fuzzfarm.targets.kv.inputs.histories import FORMAT
+from fuzzfarm.targets.kv.interface import REOPENINGS
 
 
 def examples(check: str) -> Iterator[bytes]:
@@ -15,6 +16,7 @@ def examples(check: str) -> Iterator[bytes]:
     if check != "history":
         return
     reads = [Operation("get", (key,)) for key in ("a", "b")]
+    lasting = [Operation("set", (key, "x", None)) for key in ("a", "b")]
     for ttl, clock in itertools.product((5, *UNUSUAL_SECONDS), ("wait", "clock_back")):
         first = [Operation("set", (key, "x", 60)) for key in ("a", "b")]
         for write in (
@@ -26,9 +28,7 @@ def examples(check: str) -> Iterator[bytes]:
             later = (Operation(clock, (30,)), write, *reads, Operation("wait", (40,)), *reads)
             yield FORMAT.encode((*first, *later))
     for limit, count in itertools.product((1, 2, 3), (1, 5)):
-        writes = (Operation("set", (key, "x", None)) for key in ("a", "b"))
-        full = (Operation("limit", (limit,)), Operation("fill", (count,)), *writes, *reads)
+        full = (Operation("limit", (limit,)), Operation("fill", (count,)), *lasting, *reads)
         yield FORMAT.encode((*full, Operation("set", ("b", "y", None)), *reads))
-    for name in ("reopen", "reopen_unclosed"):
-        writes = (Operation("set", (key, "x", None)) for key in ("a", "b"))
-        yield FORMAT.encode((*writes, Operation("delete", ("b",)), Operation(name), *reads))
+    for name, deletions in itertools.product(REOPENINGS, ((), [Operation("delete", ("b",))])):
+        yield FORMAT.encode((*lasting, *deletions, Operation(name), *reads))

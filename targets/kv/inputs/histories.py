@@ -7,13 +7,14 @@ A history is text such as `set "a", "x", 0.5`, with one operation in each line. 
 from __future__ import annotations
 
 import random
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.histories import Format, number_from
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.kv.checks.machine import in_process_data as data
-from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE, Aliases
+from fuzzfarm.targets.kv.explaining.loops import NUMBERED
+from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE, REOPENINGS, Aliases
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -34,8 +35,8 @@ def _is_text(text: Any) -> bool:
 
 
 def _is_key(key: Any) -> bool:
-    """Return whether a key is safe for a store that uses it as a path."""
-    return _is_text(key) and ".." not in key and not key.startswith(("/", "~"))
+    """Return whether a key is safe for a store that uses it as a path, and is not reserved."""
+    return _is_text(key) and ".." not in key and not key.startswith(("/", "~", NUMBERED))
 
 
 def _is_value(value: Any) -> bool:
@@ -67,7 +68,7 @@ FORMAT: Final = Format(
         **dict.fromkeys(("get", "delete", "ttl", "contains", "pop"), (_is_key,)),
         **dict.fromkeys(("set", "add"), (_is_key, _is_value, _is_ttl)),
         **dict.fromkeys(("get_many", "delete_many"), (_are_keys,)),
-        **dict.fromkeys((*OF_WHOLE_STORE, "reopen", "reopen_unclosed", "close"), ()),
+        **dict.fromkeys((*OF_WHOLE_STORE, *REOPENINGS, "close"), ()),
         "set_many": (_are_pairs, _is_ttl),
         "expire": (_is_key, _is_duration),
         "incr": (_is_key, _is_count),
@@ -82,7 +83,7 @@ FORMAT: Final = Format(
     most_lines=40,
 )
 _USUAL: Final = (*["set"] * 8, *["get"] * 3, *["wait"] * 5, "delete", "delete", "clock_back")
-_COSTLY: Final = ("fill", "repeat", "reopen", "reopen_unclosed")
+_COSTLY: Final = ("fill", "repeat", *REOPENINGS)
 _OPTIONAL: Final = tuple(
     name for name in FORMAT.parameters if name not in (*_USUAL, *_COSTLY, *SETTINGS, "close")
 )
@@ -194,7 +195,7 @@ class Drawer:
         """Return a history with a few operations added, drawn again, moved or removed."""
         draw = self._draw
         found = [operation for operation in operations if operation.name != "judge"]
-        self._keys = [*keys_in(found)] or self._keys
+        self._keys = [given[0] for name, given in found if name == "set"] or self._keys
         self._durations += (arguments[0] for name, arguments in found if name == "wait")
         for _ in range(draw.integer(1, 3)):
             at = draw.integer(0, len(found))
@@ -204,11 +205,6 @@ class Drawer:
             if draw.chance(0.2):
                 found[draw.integer(0, len(found)) : 0] = old
         return found
-
-
-def keys_in(operations: Sequence[Operation]) -> Iterator[str]:
-    """Yield the key of each `set`."""
-    return (arguments[0] for name, arguments in operations if name == "set")
 
 
 def _change(history: bytes, max_size: int, rng: random.Random) -> bytes:

@@ -135,12 +135,32 @@ def with_limit(subject: OwnStore, count: int) -> OwnStore:
         return subject  # a small store could evict the data of others
     values = {"capacity": count, "limit": count * _SMALL_ENTRY_BYTES}
     shape = dataclasses.replace(subject.shape, make=limits.bind(make, values))
+    small = _reshaped(subject, shape)
+    return dataclasses.replace(small, is_small=True, starts_counters=False) if small else subject
+
+
+def with_files(subject: OwnStore) -> OwnStore | None:
+    """Return the store with its data in files, even if its path is optional, or None."""
+    shape = subject.shape
+    if not subject.takes_path:
+        return None
+    if shape.life.parameter is not None:
+        return subject
+    for life in life_cycle.locations(shape.code, shape.make, is_persistent=True):
+        usual = dataclasses.replace(life, opening=shape.life.opening, closing=shape.life.closing)
+        if found := _reshaped(subject, dataclasses.replace(shape, life=usual)):
+            return found
+    return None
+
+
+def _reshaped(subject: OwnStore, shape: Shape) -> OwnStore | None:
+    """Return the store with other arguments for its constructor, or None if those do not fit."""
     try:
         with subject.timeline() as timeline:
             shape.open(timeline)
-    except Exception:  # any error may mean that the limit is too small
-        return subject
-    return dataclasses.replace(subject, **_fields_of(shape), is_small=True, starts_counters=False)
+    except Exception:  # a guessed argument can fail in any way
+        return None
+    return dataclasses.replace(subject, **_fields_of(shape))
 
 
 def _fields_of(shape: Shape) -> dict[str, Any]:

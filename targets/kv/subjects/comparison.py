@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
+import dataclasses
+import itertools
 import random
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import histories
 from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Location
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, replaced
-from fuzzfarm.targets.kv.checks.history import REOPENINGS, playable, variant
+from fuzzfarm.targets.kv.checks.history import playable, variant
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS
 from fuzzfarm.targets.kv.explaining import observing
-from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, unfolded
+from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of, renamed, unfolded
 from fuzzfarm.targets.kv.explaining.reducing import forget
+from fuzzfarm.targets.kv.explaining.scripting import OPERATORS
 from fuzzfarm.targets.kv.inputs.examples import examples
 from fuzzfarm.targets.kv.inputs.histories import DEMANDS, FORMAT, SETTINGS, Drawer
-from fuzzfarm.targets.kv.interface import LISTINGS
-from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
+from fuzzfarm.targets.kv.interface import LISTINGS, REOPENINGS
+from fuzzfarm.targets.kv.subjects.code import with_files
+from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape, brief
 from fuzzfarm.targets.toolkit import calls, drawing, features
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.claims import Claim
@@ -27,12 +31,13 @@ from fuzzfarm.targets.toolkit.token_mutations import Words
 _CLOSE: Final = Operation("close")
 _PERSISTENT: Final = (features.declaration("persistent", True),)
 _LINES: Final = {
-    "wait": "sleep({})",
-    "clock_back": "the clock goes back by {} s",
+    "wait": "sleep({:.15g})",
+    "clock_back": "the clock goes back by {:.15g} s",
     "reopen": "close and reopen the store",
     "reopen_unclosed": "reopen the store without closing it",
     "close": "store.close()",
 }
+_PLAIN_VALUES: Final = ("x", "y", "z")
 _PLAIN_RESULTS: Final = (type(None), int, float, str, bytes, list, tuple, dict)
 
 
@@ -46,15 +51,16 @@ def _mutate(subject: OwnStore, data: bytes, words: Words, rng: random.Random) ->
     return FORMAT.encode(drawer.history() if is_new else drawer.mutated(FORMAT.decode(data)))
 
 
-def _story(subject: OwnStore, operations: Sequence[Operation]) -> list[Loop]:
-    has_files = subject.shape.life.location is not Location.NONE
-    return [*playable(subject, operations, reopens=has_files)]
+def _reopens(operations: Sequence[Operation]) -> bool:
+    return any(name in REOPENINGS for name, _ in operations)
 
 
 def _send(subject: OwnStore, data: bytes) -> list[Step]:
     operations = FORMAT.decode(data)
     subject = variant(subject, operations, is_strict=True)
-    story = _story(subject, [*operations, _CLOSE])
+    on_files = with_files(subject) if _reopens(operations) else None
+    subject = on_files or subject
+    story = [*playable(subject, [*operations, _CLOSE], reopens=on_files is not None)]
     steps = []
     if subject.is_small:
         limits = (f"{name}={value}" for name, value in subject.shape.make.keywords.items())
@@ -68,18 +74,25 @@ def _send(subject: OwnStore, data: bytes) -> list[Step]:
     return steps
 
 
+def _line(shape: Shape, loop: Loop) -> str:
+    ((name, arguments),) = loop.body
+    if name in _LINES:
+        return _LINES[name].format(*arguments)
+    line = f"store.{shape.spelled(name, *arguments)}"
+    if shape.methods[name] in OPERATORS:
+        line = OPERATORS[shape.methods[name]].format(*map(brief, shape.encoded(name, *arguments)))
+    if loop.rounds == 1 and NUMBERED not in arguments:
+        return line
+    return f"[{line} for n in range({loop.rounds})]".replace(f"{NUMBERED}'", f"{NUMBERED}' % n")
+
+
 def _step(store: Calls, loop: Loop) -> Step:
     """Make the calls of a loop, and return the first error or the last result."""
-    ((name, arguments),) = loop.body
+    ((name, _),) = loop.body
     made = [call for each in unfolded([loop]) for call in observing.calls_of(store, each)]
     if calls.recordings:  # the gate counts the calls of a program
         calls.recordings[-1].extend(made)
-    if name in _LINES:
-        line = _LINES[name].format(*arguments)
-    else:
-        line = f"store.{store.shape.spelled(name, *arguments)}"
-    if loop.rounds > 1 or NUMBERED in arguments:
-        line = f"[{line} for n in range({loop.rounds})]".replace(f"{NUMBERED}'", f"{NUMBERED}' % n")
+    line = _line(store.shape, loop)
     for call in made:
         if isinstance(call.value, ProgramCrash) and call.value.cause.is_limit:
             raise call.value
@@ -99,9 +112,9 @@ def _claims(subject: OwnStore, data: bytes) -> Iterator[Claim]:
     """Yield the demands on each call, after the calls before it."""
     operations = [*(each for each in FORMAT.decode(data) if each.name != "judge"), _CLOSE]
     earlier = [operation for operation in operations if operation.name in SETTINGS]
-    subject = variant(subject, operations, is_strict=True)
+    subject = dataclasses.replace(subject, is_strict=True)
     for operation in operations:
-        if not _story(subject, [operation]):
+        if not any(playable(subject, [operation], reopens=subject.takes_path)):
             continue
         earlier.append(operation)
         demands: Sequence[str] = DEMANDS[::2]
@@ -109,7 +122,7 @@ def _claims(subject: OwnStore, data: bytes) -> Iterator[Claim]:
             demands = DEMANDS
         elif operation.name in ("set", "fill", "repeat", *_LINES):
             demands = DEMANDS[-1:]
-        needs = _PERSISTENT if any(name in REOPENINGS for name, _ in earlier) else ()
+        needs = _PERSISTENT if _reopens(earlier) else ()
         for demand in demands:
             yield Claim("history", FORMAT.encode([Operation("judge", (demand,)), *earlier]), needs)
 
@@ -117,18 +130,33 @@ def _claims(subject: OwnStore, data: bytes) -> Iterator[Claim]:
 def _simpler(operations: Sequence[Operation]) -> Iterator[list[Operation]]:
     """Yield the history without some operations, and with plainer values and numbers."""
     yield from histories.shorter(operations)
+    yield _with_plain_texts(operations)
     for index, (name, arguments) in enumerate(operations):
         for at, argument in enumerate(arguments):
             plainer: Sequence[object] = ()
             if type(argument) in (int, float):
-                numbers = (0, 1, 2, 5, 60, int(argument) // 2)
-                plainer = (None, *(number for number in numbers if number < abs(argument)))
-            elif at and argument not in (None, "x", "y"):
-                plainer = ("x", "y")
+                numbers = (number for number in (0, 1, 2, 5, 60) if number <= abs(argument))
+                plainer = (None, *numbers, int(argument / 2))
+            elif at and argument not in (None, *_PLAIN_VALUES):
+                plainer = _PLAIN_VALUES[:2]
             for other in plainer:
                 changed = Operation(name, tuple(replaced(arguments, at, other)))
-                if FORMAT.decode(FORMAT.encode([changed])):
+                if repr(other) != repr(argument) and FORMAT.decode(FORMAT.encode([changed])):
                     yield replaced(operations, index, changed)
+
+
+def _with_plain_texts(operations: Sequence[Operation]) -> list[Operation]:
+    """Return a history with keys and values in a fixed order, so that equal examples merge."""
+    keys = (key for each in operations if each.name not in SETTINGS for key in keys_of(each))
+    names = dict(zip(dict.fromkeys(keys), KEYS, strict=False))
+    values = itertools.cycle(_PLAIN_VALUES)
+    found = []
+    for operation in operations:
+        name, arguments = renamed(operation, names)
+        if name == "set":
+            arguments = (arguments[0], next(values), arguments[2])
+        found.append(Operation(name, arguments))
+    return found
 
 
 def _smaller_claims(claim: Claim) -> Iterator[Claim]:

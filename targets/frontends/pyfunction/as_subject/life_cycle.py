@@ -183,7 +183,7 @@ def learn(
 
     Raise MisfitError if none can be made.
     """
-    for candidate in _locations(sampler.code, make, is_persistent=is_persistent):
+    for candidate in locations(sampler.code, make, is_persistent=is_persistent):
         opened = sampler.attempt(functools.partial(_first_instance, candidate, make, timeline))
         if isinstance(opened, MisfitError):
             raise opened
@@ -275,7 +275,7 @@ def takes_path(make: Callable[..., object]) -> bool:
     return bool(binding.match(make, [_FOLDER, _PATH]).assigned)
 
 
-def _locations(
+def locations(
     code: Code, make: Callable[..., object], *, is_persistent: bool
 ) -> Iterator[LifeCycle]:
     """Yield the ways to pass a path, beginning with the likeliest."""
@@ -292,12 +292,12 @@ def _locations(
             )
         yield LifeCycle(code)
         return
-    locations = [Location.FOLDER]
+    kinds = [Location.FOLDER]
     if parameter is not folder:  # a name such as `path` may stand for either
-        locations = [Location.FILE, Location.FOLDER]
+        kinds = [Location.FILE, Location.FOLDER]
     hint = str(parameter.annotation)
     wants_object = "Path" in hint and "str" not in hint
-    for location in locations:
+    for location in kinds:
         for takes_path_object in (wants_object, not wants_object):
             yield LifeCycle(code, location, parameter, takes_path_object)
     if _is_optional(parameter) and not is_persistent:
