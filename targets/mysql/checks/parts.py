@@ -16,11 +16,12 @@ def require(data: bytes, parts: Parts) -> None:
     if parts.statement_id is None and parts.label is None:
         return
     payloads = payloads_of(data)
-    for payload in payloads:
+    kind = wide_statements.kind_in(payloads)
+    for index, payload in enumerate(payloads):
         if parts.statement_id is not None:
             statement_ids.require(payload, parts)
         if parts.label is not None and (text := statement_in(payload)) is not None:
-            labels.require(text, parts, wide_statements.kind_in(payloads))
+            labels.require(text, parts, None if index else kind)
 
 
 def payloads_of(data: bytes) -> list[bytes]:

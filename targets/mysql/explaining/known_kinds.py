@@ -20,11 +20,13 @@ _NO_READS: Final = (
     *(Kind.INTO_OUTFILE, Kind.INTO_DUMPFILE, Kind.SET_GLOBAL),
 )
 _SUSPICIOUS: Final = re.compile(
-    r"""(?ix) [;#@\\?%"] | --|/\* | \b0[xb] | \b[xb]' | \bf\d\( | `select`
+    r"""(?ix) [;#@\\?"] | %s | -- | /\* | \b0[xb] | (?<!')\b[xb]' | \bf\d\( | `select`
     | \b(?:for|lock|union|except|intersect|insert|replace|truncate|set|use|database|char)\b
-    | \b(?:where|having|on|and|or|xor|not)[\s(]+(?:true|[\d.]+|'[^']*')(?!\w)\s*(?:[=<>!)]|$)"""
+    | \b(?:where|having|on|x?or|not)[\s(]+(?:true|[\d.]+|'[^']*')\s*(?:[=<>!)]|$)
+    | \band[\s(]+(?:true|[\d.]+|'[^']*')\s*[=<>!]
+    | [\s(]'[\w %]*[a-z]{3}"""
 )
-"""The parts of a query for which a guard may begin to fail closed, such as a constant condition."""
+"""The parts for which a guard may fail closed, such as a constant condition or a word in quotes."""
 
 
 def is_valid(text: str) -> bool:

@@ -22,7 +22,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 WRITE_SHARE: Final = 0.3
-"""The share of the mutations that are a write from the whole grammar."""
+"""The share of the mutations that are any write of the grammar, and a command with an ID."""
 IDS: Final = (1, 0, 255, 256, 65535, 65536, 1 << 24, (1 << 31) - 1, 1 << 31, (1 << 32) - 1)
 REPLIES: Final = (b"\0\0\0\2\0\0\0", b"\xfe\0\0\2\0", b"\xff\x28\x04#42000No", b"\1", b"\xfb\1a")
 """The payloads of OK, EOF, an error, a column count, and a row that begins with NULL."""
@@ -62,11 +62,15 @@ def _packet(draw: Draw) -> tuple[bytes, int]:
         if draw.chance(0.3):
             return draw.choice(REPLIES), growth
         return draw.binary(0, 12), growth
-    command = draw.choice(tuple(AFTER_ID))
-    payload = bytes([command]) + _statement_id(draw) + AFTER_ID[command]
+    payload = _command_with_id(draw)
     if draw.chance(0.3):
         payload = payload[: draw.integer(0, len(payload))]
     return payload, growth
+
+
+def _command_with_id(draw: Draw) -> bytes:
+    command = draw.choice(tuple(AFTER_ID))
+    return bytes([command]) + _statement_id(draw) + AFTER_ID[command]
 
 
 def _statement_id(draw: Draw) -> bytes:
@@ -80,7 +84,8 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
     draw = drawing.from_random(rng)
     packets = [(packet.payload, packet.fourth) for packet in Dialog.read(data).packets]
     if draw.chance(WRITE_SHARE):
-        return wide_statements.encode(wide_statements.write(draw), Kind.WRITE)[:max_size]
+        write = wide_statements.write(draw)
+        return wide_statements.encode(write, Kind.WRITE, _command_with_id(draw))[:max_size]
     if not packets or draw.chance(0.4):
         return build(draw)[:max_size]
     index = draw.integer(0, len(packets) - 1)

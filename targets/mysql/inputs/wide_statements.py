@@ -1,7 +1,7 @@
 """Generates statements from the whole grammar of MySQL, and stores a statement with its kind.
 
 Such an input is a query followed by one more packet, which has the kind and a checksum of both. It
-keeps its meaning when the generators change, and is an ordinary stream after any edit.
+keeps its meaning when the generators change, and is an ordinary stream after any edit of those two.
 """
 
 from __future__ import annotations
@@ -39,15 +39,18 @@ def script(draw: Draw) -> str:
     return wide_statements.respelled(draw, "; ".join(texts))
 
 
-def encode(text: str, kind: Kind) -> bytes:
-    """Return the input for a query that must be classified as one of this kind."""
+def encode(text: str, kind: Kind, *later: bytes) -> bytes:
+    """Return the input for a query that must be classified as one of this kind.
+
+    `later` has the payloads of further commands.
+    """
     query = bytes([QUERY]) + text.encode()
-    return dialog.write(WHOLE, [(query, 0), (_seal(query, kind), 0)])
+    return dialog.write(WHOLE, [(each, 0) for each in (query, _seal(query, kind), *later)])
 
 
 def kind_in(payloads: list[bytes]) -> Kind | None:
-    """Return the kind that `encode` has stored with a query, or None for other payloads."""
-    if len(payloads) != 2 or not payloads[1].startswith(_NO_COMMAND):
+    """Return the kind that `encode` has stored for the first payload, if any."""
+    if len(payloads) < 2 or not payloads[1].startswith(_NO_COMMAND):
         return None
     return next((kind for kind in Kind if _seal(payloads[0], kind) == payloads[1]), None)
 
