@@ -20,7 +20,7 @@ pytestmark = pytest.mark.integration
 
 def results_of(target, code, keys):
     """Return the verdict and its detail for each trial of these features."""
-    (job,), subject = own_code.jobs(target, code)
+    (job, *_), subject = own_code.jobs(target, code)
     job.subject.described.settings["own"] = [code.__module__]
     package = importlib.import_module(f"fuzzfarm.targets.{target}")
     trials = load(f"{package.__name__}.subjects.code_trials:TRIALS").features(subject)
@@ -58,7 +58,7 @@ def test_the_features_of_a_store_are_decided(code, bug, held, monkeypatch):
     ],
 )
 def test_the_rules_of_each_trial_run_without_the_others(target, code):
-    (job,), subject = own_code.jobs(target, code, "capacity=4" if code is stores.Recent else "")
+    (job, *_), subject = own_code.jobs(target, code, "capacity=4" if code is stores.Recent else "")
     trials = load(f"fuzzfarm.targets.{target}.subjects.code_trials:TRIALS").features(subject)
     errors = []
 

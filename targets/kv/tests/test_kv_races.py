@@ -64,8 +64,8 @@ def test_the_check_runs_only_if_it_is_declared():
     def checks(declarations):
         return [job.check_name for job in own_code.jobs("kv", racing.Locked, declarations)[0]]
 
-    assert checks("") == ["machine"]
-    assert checks("concurrent=true") == ["machine", "concurrent"]
+    assert checks("") == ["machine", "history"]
+    assert checks("concurrent=true") == ["machine", "history", "concurrent"]
 
 
 @needs_switches
