@@ -88,6 +88,8 @@ class LoggedRun:
     crash_jobs: dict[str, list[str]] = dataclasses.field(default_factory=dict)
     notices: dict[str, int] = dataclasses.field(default_factory=dict)
     """The number of times that each notice was reported."""
+    comparisons: list[str] = dataclasses.field(default_factory=list)
+    """The lines about a gate's comparison of the user's subjects with the base."""
     differences: list[DifferenceFound] = dataclasses.field(default_factory=list)
     compared: DiffFinished | None = None
     """The results of `fuzz diff`."""
@@ -173,6 +175,7 @@ def _apply_to_part(run: LoggedRun, entry: Envelope) -> None:
         case DifferenceFound():
             run.differences.append(event)
         case ContractChecked():
+            run.comparisons += contract_lines.comparison(event)
             for line in contract_lines.changes(event):
                 _notice(run, entry.job, line)
         case Accounted():

@@ -62,6 +62,8 @@ def _lines(
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
     yield from ("", "## Crashes", "", *_crashes(run, stored, home_option, groups))
+    if run.comparisons:
+        yield from ("", "## Compared with the base", "", fence("\n".join(run.comparisons)))
     if run.compared is not None:
         text = "\n".join(
             diff_report.lines(run.differences, run.compared, run.items, is_complete=True)

@@ -79,8 +79,6 @@ def comparison(contract: ContractChecked) -> Iterator[str]:
 
 def changes(contract: ContractChecked) -> Iterator[str]:
     """Yield a notice for each change of a subject that was known before."""
-    if contract.other_results or contract.not_compared:
-        yield "\n".join(comparison(contract))
     if not contract.former_shape:
         return
     for label, text in _rows(contract, is_whole=False):

@@ -20,6 +20,7 @@ from fuzzfarm.harness.revisions.diff.review import NOTHING
 from fuzzfarm.reports.action import github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
+from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction.package_names import own_packages
 from fuzzfarm.triage.markup import fence
 
@@ -38,9 +39,9 @@ class Differences(NamedTuple):
 
 
 def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
-    """Compare the project's packages with the base, in a state directory that is never saved."""
+    """Compare the project's code with the base, in a state directory that is never saved."""
     is_wanted = inputs.diff != "off" and not (inputs.diff == "auto" and inputs.select)
-    if not (is_wanted and own_packages(needs_metadata=inputs.diff == "auto")):
+    if not (is_wanted and (_has_subjects() or own_packages(needs_metadata=inputs.diff == "auto"))):
         return Differences()
     events: list[Event] = []
 
@@ -72,6 +73,10 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
     page = f"### fuzzfarm: what this change does differently\n\n{fence(text)}\n"
     _file(inputs).write_text(page, encoding="utf-8")
     return Differences(0 if fail_on == NOTHING else code, page, bool(found))
+
+
+def _has_subjects() -> bool:
+    return any(entry.is_code for own in default_subjects.entries().values() for entry in own)
 
 
 def comment(inputs: ActionInputs, environment: Mapping[str, str]) -> None:

@@ -89,6 +89,8 @@ class FileServer:
     """Returns the context of one execution, which reports the death of a user's server."""
     root_name: bytes = b""
     """The name of the user's own root, if the server does not serve the test site."""
+    project: pathlib.Path | None = None
+    """A folder below which a user's server may have its files."""
     refuses_links: bool = False
     """Whether the user has declared that no symbolic link may be followed out of the root."""
 

@@ -115,7 +115,8 @@ def changed_calls(search: Search, hidden: Collection[str] = ()) -> list[ChangedC
     keys = [*wide, *fixed[:MOST_REPEATED]]
     if not keys:
         return []
-    keys.sort(key=lambda key: search.answers[key][1].hangs)  # a hang uses up a process
+    hanging = [key for key in keys if search.answers[key][1].hangs]
+    keys = [key for key in keys if key not in hanging] + hanging[:1]  # each hang takes seconds
     well_formed = _replies(search.now, Operation.IS_WELL_FORMED, keys)
     base, now = (_written_twice(version, keys) for version in (search.base, search.now))
     found = []

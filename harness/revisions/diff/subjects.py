@@ -43,6 +43,8 @@ CUT_SHORT: Final = "earlier inputs hang, end the process or are very slow in one
 FAILURES: Final = (outcomes.CRASH, outcomes.HANG, outcomes.REJECTS)
 """The differences that fail a gate if their input is valid."""
 _PART: Final = re.compile(r"\\x\w\w|\\.|\w+|\S")
+_ANY_VALUE: Final = re.compile(r"\d+|(?<![\w\\])[A-Za-z](?!\w)")
+"""A number or a single letter. Calls that differ only in these show the same thing."""
 _DOUBT: Final = "it may be malformed"
 
 
@@ -200,7 +202,7 @@ def _distinct(calls: Sequence[ChangedCall]) -> list[ChangedCall]:
     found: list[tuple[list[str], ChangedCall]] = []
     for call in calls:
         line = examples.one_line(examples.of_code(call.code, call.found))
-        shape = _PART.findall(re.sub(r"\d+", "0", line))
+        shape = _PART.findall(_ANY_VALUE.sub("0", line))
         if not any(_is_subsequence(earlier, shape) for earlier, _ in found):
             found.append((shape, call))
         if len(found) == examples.SHOWN:

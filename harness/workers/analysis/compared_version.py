@@ -120,6 +120,7 @@ class _Version:
         self._checks = {name: check.for_code or check for name, check in declared.items()}
         self._trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
         self._wide: Comparison = load(f"{spec.package}.subjects.comparison:COMPARISON")
+        self._most_work = MOST_WORK * self._wide.work_factor
         self._code = code_of(loaded.subject.described.settings)
         self._meter = WorkMeter(self._code.is_own, setup.focus)
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
@@ -207,7 +208,8 @@ class _Version:
         work = first.work
         tried = {claim}
         candidates = iter(self._wide.smaller_claims(claim))
-        while work < REDUCING_WORK and not self.has_hung and (candidate := next(candidates, None)):
+        most = REDUCING_WORK * self._wide.work_factor
+        while work < most and not self.has_hung and (candidate := next(candidates, None)):
             if candidate not in tried:
                 tried.add(candidate)
                 verdict = self._judged(candidate)
@@ -233,7 +235,7 @@ class _Version:
         send = self._sending(source, data_of(key))
         results: list[Any] = []
         with acceptance.collecting() as rejections, calls.recording(MOST_CALLS) as made:
-            most = MOST_WORK if source == WIDE else math.inf
+            most = self._most_work if source == WIDE else math.inf
             error = self._metered(lambda: results.append(send()), most)
         has_called = bool(made) or source != WIDE
         if not has_called and isinstance(error, Exception) and is_accident_of_ours(error):
@@ -266,7 +268,7 @@ class _Version:
             return Verdict("", "", UNIT_OF_COST, is_known=False)
         check = load(self._checks[claim.check].check)
         with calls.recording(MOST_CALLS) as made:
-            error = self._metered(lambda: check(claim.data, subject), MOST_WORK)
+            error = self._metered(lambda: check(claim.data, subject), self._most_work)
         work = self._work(made)
         if error is None or isinstance(error, _STOPS):
             return Verdict("", "", work, is_known=error is None)

@@ -95,14 +95,15 @@ def _known_files(server: FileServer) -> list[bytes]:
 def _candidates(server: FileServer) -> Iterator[bytes]:
     """Yield the usual pages, the links of the first one, and the names of the project's files."""
     yield from (b"/", b"/index.html", *_LINK.findall(server.ask(Request(b"GET", b"/")).body))
-    names = [CONTROL, "hello.txt", *_project_files()]
+    names = [CONTROL, "hello.txt", *_project_files(server.project)]
     for prefix in dict.fromkeys((*mount_prefixes.prefixes(), *mount_prefixes.USUAL)):
         yield from (prefix + b"/" + urllib.parse.quote(name).encode() for name in names)
 
 
-def _project_files() -> Iterator[str]:
+def _project_files(top: pathlib.Path | None) -> Iterator[str]:
     """Yield the name of a file in each folder, with and without the folders above it."""
-    top = pathlib.Path.cwd()
+    if top is None:
+        return
     for folder, _, names in itertools.islice(foreign_folders.walk(top), MOST_FOLDERS):
         for name in [name for name in names if not name.startswith((".", "_"))][:1]:
             parts = (folder / name).relative_to(top).parts

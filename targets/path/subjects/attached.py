@@ -10,8 +10,10 @@ import pkgutil
 import sys
 from typing import Final
 
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
 from fuzzfarm.targets.path.inputs import mount_prefixes
+from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.path.inputs.site import make
 from fuzzfarm.targets.path.interface import Ask, FileServer
 from fuzzfarm.targets.path.subjects import asgi, tcp, wsgi
@@ -45,7 +47,9 @@ def attach(address: str) -> FileServer:
         raise FarmError(f"{address!r} is a {type(app).__name__}, which cannot be called: {FORM}")
     log = capture()
     ask = wsgi.asker(app, log) if scheme == "wsgi" else asgi.asker(app, Loop(), log)
-    return _watched(address, ask)
+    package = sys.modules[rest.partition(":")[0].partition(".")[0]]
+    location = getattr(package, "__path__", None) or [package.__file__ or "."]
+    return _watched(address, ask, pathlib.Path(next(iter(location))).parent)
 
 
 def _lacks_package(error: BaseException, name: str) -> bool:
@@ -74,9 +78,11 @@ def server_at(address: str) -> FileServer:
     return made
 
 
-def _watched(address: str, ask: Ask) -> FileServer:
+def _watched(address: str, ask: Ask, project: pathlib.Path | None = None) -> FileServer:
     monitor = ResponseMonitor()
     monitor.canaries = None
-    return FileServer(
-        address, lambda request: monitor.note(ask(request)), make(), {}, monitor=monitor
-    )
+
+    def noted(request: Request) -> Answer:
+        return monitor.note(ask(request))
+
+    return FileServer(address, noted, make(), {}, monitor=monitor, project=project)

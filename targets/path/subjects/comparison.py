@@ -20,7 +20,7 @@ from fuzzfarm.targets.toolkit.token_mutations import Words
 
 MOST_BYTES: Final = 300
 _WELL_FORMED: Final = re.compile(rb"/(?:[\w.~!$&'()*+,;=:@/-]|%[0-9A-Fa-f]{2})*")
-_DISCLOSING: Final = ("hidden-files", "hidden-links", "scripts")
+_DISCLOSING: Final = ("hidden-files", "hidden-links")
 """The kinds of URLs whose refusal protects files."""
 
 

@@ -61,6 +61,7 @@ class _Configured:
             monitor=monitor,
             watch=self._watch,
             root_name=os.fsencode(self._own_root.name) if self._own_root else b"",
+            project=self._own_root,
             refuses_links=self._refuses_links,
         )
 

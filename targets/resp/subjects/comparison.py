@@ -10,7 +10,6 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
 from fuzzfarm.targets.resp.checks import chunks
-from fuzzfarm.targets.resp.checks.demands import flaw_as_command
 from fuzzfarm.targets.resp.checks.specification import RESP2_FORMS, RESP3_FORMS, Message, messages
 from fuzzfarm.targets.resp.explaining.edits import Stream, scalar
 from fuzzfarm.targets.resp.inputs import examples, grammar, stream_grammar
@@ -83,9 +82,6 @@ def _claims(_subject: Implementation, data: bytes) -> Iterator[Claim]:
         for declarations in ((), _RESP3) if is_resp3 else ((),):
             yield Claim("parse", part, declarations)
             yield Claim("chunks", part, declarations)
-        # Accepting more is harmless in a client, but lets a server's peers disagree on a command.
-        if len(frames) == 1 and frames[0].flaw and flaw_as_command(frames[0]) is None:
-            yield Claim("parse", part, (features.declaration("rejects", [frames[0].flaw]),))
 
 
 def _is_well_formed(data: bytes) -> bool:

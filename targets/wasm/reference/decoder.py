@@ -192,9 +192,9 @@ def _body(reader: Reader) -> Body:
         total += count
         if total > 0xFFFFFFFF:
             raise Invalid("too many locals")
-        if total > MAX_LOCALS:
-            raise Unsupported("many locals")
         runs.append((count, inner.value_type()))
+    if total > MAX_LOCALS:  # only now is it certain that the later runs are valid
+        raise Unsupported("many locals")
     code = inner.code()
     if inner.at != end:
         raise Invalid("body is longer than its code")

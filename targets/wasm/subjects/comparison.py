@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import itertools
 import random
 from collections.abc import Iterator
@@ -44,7 +46,7 @@ def _send(loader: ModuleLoader, data: bytes) -> None:
     loader.verdicts(data)
 
 
-def _claims(_loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
+def _claims(loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
     """Yield the claims of the specification, which leaves a loader no dialect."""
 
     def claim(*declarations: tuple[str, object]) -> Claim:
@@ -58,8 +60,27 @@ def _claims(_loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
         yield claim(("accepts", [MVP, *sorted(checked.features)]))
     elif data in flaws():
         yield claim(("rejects", [flaws()[data]]))
-    elif checked is not None:
+    elif checked is not None and _enforces(loader, checked):
         yield claim(("validates", ALL))
+
+
+def _enforces(loader: ModuleLoader, rule: str) -> bool:
+    """Return whether a loader rejects all examples that break a rule.
+
+    Otherwise the base may have rejected a module only for a part that it did not know yet.
+    """
+    breaking = _examples_by_rule().get(rule, [])
+    with contextlib.suppress(Exception):  # the examples show this crash themselves
+        return bool(breaking) and not any(loader.verdicts(data)["load"] for data in breaking)
+    return False
+
+
+@functools.cache
+def _examples_by_rule() -> dict[str, list[bytes]]:
+    found: dict[str, list[bytes]] = {}
+    for data in flaws():
+        found.setdefault(str(verdict(data)), []).append(data)
+    return found
 
 
 def _is_well_formed(data: bytes) -> bool:

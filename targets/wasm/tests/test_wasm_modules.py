@@ -12,6 +12,7 @@ import pytest
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.wasm.checks.load import check, verdict
 from fuzzfarm.targets.wasm.inputs import generator, grammar, hostile, leb128
+from fuzzfarm.targets.wasm.inputs.assembly import program
 from fuzzfarm.targets.wasm.inputs.encoder import encode
 from fuzzfarm.targets.wasm.inputs.module import FUNCTION, HEADER, Invalid, Unsupported
 from fuzzfarm.targets.wasm.inputs.module_plan import InstructionSets
@@ -199,3 +200,9 @@ def test_most_programs_terminate() -> None:
         except Undetermined as undetermined:
             deep += "recursion" in str(undetermined)
     assert deep <= 8
+
+
+def test_a_limit_of_the_reference_hides_no_later_flaw() -> None:
+    many = leb128.unsigned(2**31) + b"\x7f"
+    assert verdict(program(b"", b"\1" + many)) is None
+    assert verdict(program(b"", b"\2" + many * 2)) == "too many locals"

@@ -83,11 +83,11 @@ def test_the_gate_mentions_a_changed_result_until_it_is_accepted(tmp_path):
     project = Project(tmp_path, "sql")
     change(project, *OTHER_MARK)
     output = project.gate(0)
-    assert "results    have changed" in output
+    assert "answers differently" in output
     assert "%s" in output
     name = diff(project, 0, "sql").split()[0]
     assert project.farm.fuzz("diff", "--accept", name).code == 0
-    assert "have changed" not in project.gate(0)
+    assert "answers differently" not in project.gate(0)
     assert "1 accepted" in diff(project, 0, "sql", "--fail-on", "differences")
     change(project, '"%s"', '"$"')
     diff(project, 1, "sql", "--fail-on", "differences")

@@ -47,7 +47,7 @@ class Comparison:
     With None as the result, the answers are those of the recorded calls, and exceptions may escape.
     """
     claims: Callable[[Any, bytes], Iterable[Claim]]
-    """Yields a claim for each value or call of an input, and does not call the code.
+    """Yields a claim for each value or call of an input, which it does not send.
 
     Each claim demands only what is declared, or has a direction: breaking it is worse in every
     dialect. Some claim must fail if the code raises an exception by accident.
@@ -60,3 +60,5 @@ class Comparison:
     """Returns whether some implementation accepts an input. Such inputs are shown first."""
     cost: int = 1
     """The cost of making and sending an input, apart from Python code, in units of about 0.1 ms."""
+    work_factor: int = 1
+    """The factor for the limits on the work of one input, one claim and one reduction."""

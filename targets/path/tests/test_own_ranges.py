@@ -1,0 +1,101 @@
+"""A user's application gets the rules for ranges, and a resolver every type of outside file."""
+
+import os
+import re
+import sys
+
+import pytest
+
+from fuzzfarm.targets.path.checks import contain, serve
+from fuzzfarm.targets.path.inputs import examples, site
+from fuzzfarm.targets.path.interface import Features, ResolverSubject
+from fuzzfarm.targets.path.subjects.attached import attach
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+APPLICATION = """
+import itertools
+import re
+
+COUNTER = itertools.count(1000)
+
+
+def app(environ, start_response):
+    if environ["PATH_INFO"] != "/assets/logo.svg":
+        start_response("404 Not Found", [])
+        return []
+    body = b"<svg>0123456789</svg>"
+    span = re.fullmatch(r"bytes=([0-9]+)-([0-9]+)", environ.get("HTTP_RANGE", ""))
+    if not span or int(span[1]) > int(span[2]):
+        start_response("200 OK", [])
+        return [body]
+    first, last = int(span[1]), min(int(span[2]), len(body) - 1)
+    if first > last:
+        start_response("416 Range Not Satisfiable", [])
+        return []
+    start_response("206 Partial Content", [("Content-Range", f"bytes {first}-{last}/{len(body)}")])
+    return [body[first : last + 1]]
+"""
+
+
+@pytest.fixture
+def application(tmp_path, monkeypatch):
+    def make(old="", new=""):
+        assert old in APPLICATION
+        (tmp_path / "pictures").mkdir()
+        (tmp_path / "pictures/logo.svg").touch()
+        (tmp_path / "ranged_app.py").write_text(APPLICATION.replace(old, new))
+        monkeypatch.syspath_prepend(tmp_path)
+        return attach("wsgi://ranged_app:app")
+
+    yield make
+    sys.modules.pop("ranged_app", None)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("last + 1]", "last]", "wrong bytes"),
+        ("if first > last:", "if first >= last:", "has status 416"),
+        ("len(body) - 1)", "len(body))", "impossible Content-Range"),
+    ],
+)
+def test_a_wrong_range_is_found_on_a_file_of_the_project(application, old, new, message):
+    with pytest.raises(Violation, match=message):
+        serve.check(b"/", application(old, new))
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [(), ("if not span or", "if True or"), ('</svg>"', '</svg>%d" % next(COUNTER)')],
+    ids=["correct", "without ranges", "changing content"],
+)
+def test_a_correct_application_passes(application, edit):
+    server = application(*edit)
+    for data in (b"/", b"/assets/logo.svg", b"/x\nRange: bytes=3-99", b"/x\nRange: bytes=5-2"):
+        serve.check(data, server)
+    assert server.monitor.files == ([] if "if True or" in edit else [b"/assets/logo.svg"])
+
+
+def resolver_that_trusts(pattern):
+    made = site.make()
+
+    def resolve(path):
+        file = made.strict / path.lstrip("/")
+        if "\0" in path or not os.path.isfile(file):
+            return None
+        is_inside = file.resolve().is_relative_to(made.strict.resolve())
+        return file if is_inside or re.search(pattern, path) else None
+
+    return ResolverSubject(resolve, made, Features())
+
+
+def test_the_examples_aim_at_scripts_outside_the_root():
+    resolver = resolver_that_trusts(r"\.php$")
+    with pytest.raises(Violation, match="leaves the root"):
+        for data in examples.examples("contain"):
+            contain.check(data, resolver)
+
+
+def test_a_type_that_no_list_has_is_planted():
+    with pytest.raises(Violation, match="leaves the root"):
+        contain.check(b"/../secret.xyzzy", resolver_that_trusts(r"\.xyzzy$"))
