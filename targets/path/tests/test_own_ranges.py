@@ -1,6 +1,5 @@
 """A user's application gets the rules for ranges, and a resolver every type of outside file."""
 
-import os
 import re
 import sys
 
@@ -81,7 +80,7 @@ def resolver_that_trusts(pattern):
 
     def resolve(path):
         file = made.strict / path.lstrip("/")
-        if "\0" in path or not os.path.isfile(file):
+        if not file.is_file():
             return None
         is_inside = file.resolve().is_relative_to(made.strict.resolve())
         return file if is_inside or re.search(pattern, path) else None
@@ -91,9 +90,9 @@ def resolver_that_trusts(pattern):
 
 def test_the_examples_aim_at_scripts_outside_the_root():
     resolver = resolver_that_trusts(r"\.php$")
+    (data,) = [data for data in examples.examples("contain") if data.endswith(b".php")]
     with pytest.raises(Violation, match="leaves the root"):
-        for data in examples.examples("contain"):
-            contain.check(data, resolver)
+        contain.check(data, resolver)
 
 
 def test_a_type_that_no_list_has_is_planted():
