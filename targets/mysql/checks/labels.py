@@ -27,11 +27,6 @@ _CALLED: Final = {
     **dict.fromkeys(kinds.HARMFUL, "a query whose second statement writes"),
 }
 """The subjects of the messages, and so of the crash keys. All other kinds share one."""
-_QUERIES_CALLED: Final = {
-    Kind.CLAUSES: _CALLED[Kind.SELECT],
-    Kind.SUBQUERIES: "a SELECT with a subquery",
-    Kind.WITH: "a SELECT after WITH",
-}
 _ONLY_WORDS: Final = re.compile(
     r"(?i)(?:select|insert|update|delete|show|begin|start|commit|rollback)\b[a-z0-9 *,=()]*",
     re.ASCII,
@@ -106,11 +101,13 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
         return
     with rule:
         if (label == parts.read_label) != is_read:
-            called = (_CALLED | _QUERIES_CALLED).get(kind, _CALLED[Kind.WRITE])
+            called = _CALLED[Kind.SELECT] if is_read else _CALLED.get(kind, _CALLED[Kind.WRITE])
+            summary = f"classify: {called} counts as {'no' if is_read else 'a'} read"
             raise Violation(
-                f"classify: {called} counts as {'no' if is_read else 'a'} read",
+                summary,
                 shown(text),
                 actual=label,
+                key=f"{summary}: {kind}" if is_read and kind is not Kind.SELECT else summary,
                 facts=Mislabelled(text, Owed.READ if is_read else Owed.NO_READ, kind),
             )
 

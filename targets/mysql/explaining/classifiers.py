@@ -37,6 +37,12 @@ _EFFECTS: Final = {
     Kind.SELECT: "has a form that the classifier has declared to distrust",
 }
 """The reasons for which a statement is no read."""
+_OF_QUERIES: Final = {
+    Kind.SELECT: (),
+    Kind.CLAUSES: ("an operator, a function or a clause",),
+    Kind.SUBQUERIES: ("a subquery",),
+    Kind.WITH: ("the keyword WITH",),
+}
 _FORMS: Final = {
     Form.CASE: "a keyword in lower case",
     Form.WHITESPACE: "unusual whitespace",
@@ -133,7 +139,7 @@ def _for_kind(
         function=calls.function,
         summary=summary_of(error_of(labels.require, text, parts, kind) or failed.error),
         expected=expected,
-        needs=tuple(_needs(text, facts.owed, failed.subject)) if is_write else (),
+        needs=tuple(_needs(text, facts.owed, failed.subject)) if is_write else _OF_QUERIES[kind],
         script=script,
     )
 

@@ -6,6 +6,7 @@ keeps its meaning when the generators change, and is an ordinary stream after an
 
 from __future__ import annotations
 
+import random
 import zlib
 from typing import Final
 
@@ -13,6 +14,7 @@ from fuzzfarm.targets.mysql.inputs import catalog, dialog, spelling
 from fuzzfarm.targets.mysql.inputs.framing import QUERY, WHOLE
 from fuzzfarm.targets.mysql.inputs.kinds import WRITING, Kind
 from fuzzfarm.targets.sql.inputs import wide_statements
+from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 VENDOR: Final = "mysql"
@@ -26,6 +28,14 @@ def write(draw: Draw) -> str:
     grammar = wide_statements.grammar_of(VENDOR)
     text = grammar.write(draw, draw.choice(WRITE_VERBS), draw.choice((4, 8, 16)))
     return wide_statements.respelled(draw, text)
+
+
+def examples() -> list[str]:
+    """Return a short statement with each part of the grammar, the queries first."""
+    draw = drawing.from_random(random.Random(0))
+    written = wide_statements.grammar_of(VENDOR).write_each(draw)
+    texts = dict.fromkeys(text.replace("( ", "(") for text in written)
+    return sorted(texts, key=lambda text: not text.startswith("SELECT"))
 
 
 def script(draw: Draw) -> str:

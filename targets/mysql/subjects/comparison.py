@@ -5,6 +5,7 @@ A classifier's input is a query after a marker. The others get the inputs of the
 
 from __future__ import annotations
 
+import itertools
 import random
 from collections.abc import Iterator
 from typing import Final
@@ -40,8 +41,10 @@ def _text_in(data: bytes) -> str | None:
 
 def _examples(subject: Implementation) -> Iterator[bytes]:
     if parts_of(subject).label is not None:
-        # Later statements come early, because slow code does not get all the examples.
-        yield from map(_input, sorted(examples.statements(), key=lambda text: "; " not in text))
+        # Slow code does not get all examples, so both sources take turns.
+        listed = sorted(examples.statements(), key=lambda text: "; " not in text)
+        turns = itertools.zip_longest(listed, wide_statements.examples())
+        yield from (_input(text) for turn in turns for text in turn if text is not None)
     else:
         yield from examples.streams()
     if parts_of(subject).read_packets is not None:

@@ -117,6 +117,10 @@ class Productions:
             way |= self._way(draw.choice(self._parts_below.get(id(around)) or (first,)))
         return _Writer(self, draw, budget, self._heights, way).text(START)
 
+    def write_each(self, draw: Draw) -> Iterator[str]:
+        """Generate the shortest statement with each part that may be left out."""
+        return (self.write(draw, budget=0, through=part) for part in self._parts)
+
     def _way(self, node: Node | None) -> set[int]:
         """Return the nodes of the shortest derivation that reaches a node."""
         way: set[int] = set()

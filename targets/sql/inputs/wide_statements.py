@@ -53,6 +53,7 @@ def respelled(draw: Draw, text: str) -> str:
     if draw.chance(0.1):
         gap = draw.choice(_GAPS)
         text = re.sub(r"""('[^']*'|"[^"]*")|(?:^| )(?=[A-Z]{2})""", lambda it: it[1] or gap, text)
+    text = text.replace("( ", "(")
     return text.lower() if draw.chance(0.1) else text
 
 
