@@ -167,7 +167,7 @@ TARGET = Target(
             max_size_bytes=512,
             rarely_blurred=True,
             timeout_s=60.0,
-            weight=0.5,
+            weight=0.25,
         ),
         "concurrent": Property(
             strategy=f"{ME}.checks.concurrent:strategy",

@@ -61,13 +61,22 @@ def fitted(probe: Probe, parts: OwnParts) -> tuple[Probe, OwnParts]:
     """Return a probe without the syntax and the zone that are not the subject's business."""
     features = parts.features
     if parts.rejections is None:  # code that validates nothing relies on its callers
-        plain = portable_part(probe.expression, dataclasses.replace(features, days="either"))
+        plain = shared_syntax(probe.expression, features)
         probe = probe._replace(expression=plain) if takes_cron(parts) else probe
+    if parts.scheduler is not None and not probe.only:
+        # `due` tests exact times. At an optional run, lateness would look like an extra run.
+        ticks = tuple((anchor, delay_s or 1) for anchor, delay_s in probe.ticks)
+        probe = probe._replace(ticks=ticks, start_s=probe.start_s + (probe.start_s % 60 == 0))
     if probe.zone == "UTC" or features.zones:
         return probe, parts
     if honours_zone(parts.code, features) and (zoned := with_zones(parts)):
         return probe._replace(only="advances"), zoned
     return probe._replace(zone="UTC"), parts
+
+
+def shared_syntax(expression: str, features: Features) -> str:
+    """Return the portable part of an expression, which may restrict both day fields."""
+    return portable_part(expression, dataclasses.replace(features, days="either"))
 
 
 def takes_cron(parts: OwnParts) -> bool:
@@ -242,7 +251,7 @@ def _wrong_time(
 
 def _suspected(probe: Probe, features: Features) -> str:
     """Return the fields to test one by one after a failure. A claim has no work to spare."""
-    return "* * * * *" if probe.only else portable_part(probe.expression, features)
+    return "* * * * *" if probe.only else shared_syntax(probe.expression, features)
 
 
 def interval_of(probe: Probe, parts: OwnParts) -> tuple[str, int] | None:
@@ -263,7 +272,7 @@ def job_of(probe: Probe, features: Features) -> Job:
     (bounds,) = meanings
     job = AnyCronJob(bounds, _suspected(probe, features), probe.zone, features, probe.start_s)
     # Without a base, nothing shows that the scheduler knows the other syntax.
-    is_known = is_portable(probe, dataclasses.replace(features, days="either"))
+    is_known = shared_syntax(probe.expression, features) == probe.expression
     job.is_judged = probe.only == "matches" or (is_known and not probe.only)
     return job
 

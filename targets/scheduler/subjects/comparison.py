@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import datetime
 import random
 import re
@@ -18,7 +17,7 @@ from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
 from fuzzfarm.targets.scheduler.inputs import examples, probes
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, portable_part, text_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.inputs.probes import Probe, decode
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts, with_zones
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
@@ -28,8 +27,9 @@ from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 _CHECK: Final = "expressions"
-_finishes: Final[dict[str, bool]] = {}
-"""Whether this process has ever finished an input with a letter or a sign."""
+_UNUSUAL: Final = re.compile(r"[^\d ,*/-]")
+_unanswered: Final[dict[str, Probe | None]] = {}
+"""The first input with each kind of syntax, or None once the code has answered one."""
 
 
 def _examples(parts: OwnParts) -> Iterator[bytes]:
@@ -44,8 +44,8 @@ def _draw(parts: OwnParts, rng: random.Random) -> bytes:
     # Code that validates nothing may search for years if it does not know a term.
     if probe is None or parts.rejections is not None or rng.random() < 0.5:
         return data
-    features = dataclasses.replace(parts.features, days="either")
-    return probe._replace(expression=portable_part(probe.expression, features)).encode()
+    plain = expressions.shared_syntax(probe.expression, parts.features)
+    return probe._replace(expression=plain).encode()
 
 
 def _opened(parts: OwnParts, data: bytes) -> tuple[Probe | None, OwnParts]:
@@ -58,7 +58,7 @@ def _opened(parts: OwnParts, data: bytes) -> tuple[Probe | None, OwnParts]:
 
 
 def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
-    """Return the steps of an input, or none if its syntax has only ever had to be stopped.
+    """Return the steps of an input, or none if the first input with its syntax got no answer.
 
     Code that does not know a term may search for years, which would use up the comparison.
     """
@@ -66,17 +66,21 @@ def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
     if probe is None:
         return []
     syntax = _unusual_syntax(probe)
-    if any(_finishes.get(kind) is False for kind in syntax):
+    if any(_unanswered.get(kind) not in (None, probe) for kind in syntax):
         return []
-    _finishes.update(dict.fromkeys(syntax - _finishes.keys(), False))
+    _unanswered.update(dict.fromkeys(syntax - _unanswered.keys(), probe))
     steps = _steps(probe, parts)
-    _finishes.update(dict.fromkeys(syntax, True))
+    if parts.scheduler or parts.rejections is not None or steps[-1].value is not None:
+        _unanswered.update(dict.fromkeys(syntax))
     return steps
 
 
 def _unusual_syntax(probe: Probe) -> set[str]:
-    found = set(re.findall(r"[^\d ,*/-]", re.sub("[a-z]{3}", "a", probe.expression.lower())))
-    return found if probes.is_well_formed(probe) else {*found, "invalid"}
+    """Return the letters and signs, with `n` for a name and `s` for an open step."""
+    text = re.sub("[a-z]{3}", "n", probe.expression.lower())
+    others, _, weekday = re.sub(r"(?<![-\d])\d+/", "s", text).rpartition(" ")
+    found = {*_UNUSUAL.findall(others), *(f"weekday {sign}" for sign in _UNUSUAL.findall(weekday))}
+    return found if probes.is_well_formed(probe) else {"invalid"}
 
 
 def _steps(probe: Probe, parts: OwnParts) -> list[Step]:

@@ -176,7 +176,7 @@ def test_syntax_that_has_only_been_stopped_is_not_sent_again(monkeypatch):
         raise KeyboardInterrupt
 
     subject = subject_of(samples.naive)
-    monkeypatch.setattr(comparison, "_finishes", {})
+    monkeypatch.setattr(comparison, "_unanswered", {})
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):  # noqa: PT012
         patch.setattr(comparison, "_steps", stopped)
         COMPARISON.send(subject, Probe("0 0 L * *").encode())

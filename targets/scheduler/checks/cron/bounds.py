@@ -70,7 +70,7 @@ def _field(text: str, field: CronField, dialect: Dialect) -> tuple[_Selection, _
     whole = meaning(text, field, dialect)
     if whole.wrong or not text.isascii():
         return None
-    is_doubtful = False
+    is_doubtful = field is CronField.WEEKDAY and bool(whole.rules and whole.numbers)
     for part, term in zip(text.split(","), cut(text), strict=True):
         read = meaning(part, field, dialect)
         ends = meaning(part.partition("/")[0], field, dialect).numbers
