@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.revisions.diff.subject_search import Search
@@ -31,8 +31,6 @@ class Regressions:
     """The judgement of the differences that a search has found."""
 
     search: Search
-    is_selected: Callable[[str], bool]
-    """Returns whether the failures of a check count."""
     claims: list[str] = dataclasses.field(default_factory=list)
     """The keys of the reduced claims, whose source is their check."""
     explained: set[str] = dataclasses.field(default_factory=set)
@@ -69,8 +67,7 @@ class Regressions:
                 return
 
     def _claims_of(self, key: str) -> list[str]:
-        claims = self.search.now.ask_one(Operation.CLAIMS, key) or ()
-        return [claim for claim in claims if self.is_selected(source_of(claim))]
+        return [*(self.search.now.ask_one(Operation.CLAIMS, key) or ())]
 
     def _judge(self, key: str) -> None:
         claims = self._claims_of(key)

@@ -160,7 +160,7 @@ class _Comparison:
         self._is_cut_short = search.is_cut_short
         self.reached = search.reached()
         self._rejections = [*_rejections(search)]
-        regressions = Regressions(search, self._is_selected)
+        regressions = Regressions(search)
         regressions.find()
         self.regressions = [
             (self._job_of(source_of(key)), data_of(key)) for key in regressions.claims
@@ -180,13 +180,6 @@ class _Comparison:
         # Each kind of difference gets an example before any gets a second one.
         for turn in range(examples.SHOWN):
             self._other_results += (examples.one_line(own[turn]) for own in shown if own[turn:])
-
-    def _is_selected(self, check: str) -> bool:
-        """Return whether a check's claims count. They stand in for a machine's test cases, too."""
-        return any(
-            job.selected.check_name == check or job.selected.check.is_state_machine
-            for job in self._jobs
-        )
 
     def _job_of(self, check: str) -> Job:
         job = next((job for job in self._jobs if job.selected.check_name == check), None)

@@ -45,7 +45,7 @@ class Version:
 def regressions(before, now, data):
     search = Search(Version(before), Version(now))
     search.answers[key_of(WIDE, data)] = Answer("a", "", 1), Answer("b", "", 1)
-    found = Regressions(search, lambda _check: True)
+    found = Regressions(search)
     found.find()
     return [data_of(claim)[0] for claim in found.claims]
 
