@@ -95,7 +95,7 @@ def test_correct_code_of_any_dialect_passes(code, declarations):
     ("code", "declarations", "key"),
     [
         (samples.includes_start, (), WRONG),
-        (samples.RunsTwice, (), "due: a job runs although no run is due"),
+        (samples.FromMonday, (), "due: the weekday field selects the wrong times"),
         (samples.ignores_clock_changes, ("zones = true",), f"{WRONG}, but not in UTC"),
         (wide_samples.both_days, ("days = either",), WRONG),
         (wide_samples.forgets_fold, (), f"{WRONG}, but not in UTC"),
