@@ -66,7 +66,7 @@ def test_a_bug_of_ours_in_a_survey_is_a_traceback_and_loses_no_crash(tmp_path, b
 
 
 def test_a_bug_of_a_check_is_no_verdict_on_a_feature(monkeypatch):
-    (job,), _ = own_code.jobs("kv", racing.Locked)
+    (job, *_), _ = own_code.jobs("kv", racing.Locked)
     trying = FeatureTrials(TARGET, job.subject, [], (), contextlib.nullcontext)
     monkeypatch.setattr(in_process, "fitted", None)
 
