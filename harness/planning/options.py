@@ -48,6 +48,8 @@ class Sharing:
     """The jobs that use a changed file whose effect no such statement shows."""
     work: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """For each job of the user's subjects, the function calls in a usual execution, or else 0."""
+    limits_s: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    """The CPU seconds after which some jobs end, whatever their number of executions is."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.early_regressions import EarlyRegressions
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.runs.slow_jobs import SlowJobs
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.toolkit import front_ends
@@ -20,6 +21,7 @@ class GateSupervisor(Supervisor):
     def __init__(self, home: Home, slots: Slots, options: Options, stop: Stop) -> None:
         super().__init__(home, slots, options, stop)
         self._early = EarlyRegressions(self._findings, options)
+        self._slow = SlowJobs(slots, options.sharing.limits_s if options.sharing else {})
 
     def events(self) -> Iterator[Envelope]:
         """Yield all events, without a second one for a crash that was reported early."""
@@ -47,6 +49,8 @@ class GateSupervisor(Supervisor):
 
     def _take_verdicts(self) -> Iterator[Envelope]:
         yield from super()._take_verdicts()
+        if self._is_working:
+            yield from self._envelopes([*self._slow.review()])
         # Once all jobs have ended, the final comparison follows at once.
         has_more = self._slots.has_work() or bool(self._slots.shared and self._slots.shared.reserve)
         if self._early.has_compared and not self._stop.requested:
@@ -72,6 +76,9 @@ class GateSupervisor(Supervisor):
         finally:
             for worker in paused:
                 worker.resume()
+        for job, event in found:
+            if isinstance(event, CrashFound) and event.kind == "hang":
+                self._slow.note_hang(job)
         return self._envelopes(found)
 
     def _conclude(self, reason: StopReason, error: Exception | None) -> Iterator[Envelope]:

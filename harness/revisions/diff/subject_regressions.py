@@ -12,7 +12,15 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.revisions.diff.subject_search import Search
-from fuzzfarm.harness.workers.protocol.comparisons import VALID, WIDE, Operation, Verdict, data_of, key_of, source_of
+from fuzzfarm.harness.workers.protocol.comparisons import (
+    VALID,
+    WIDE,
+    Operation,
+    Verdict,
+    data_of,
+    key_of,
+    source_of,
+)
 
 WORK: Final = 14_000_000
 """The counted work for judging and reducing, with the usual budget."""
@@ -51,7 +59,7 @@ class Regressions:
         for number, key in enumerate(search.by_turns(answered)):
             if self._work >= max(search.scale, 0.5) * WORK:
                 break
-            if number % 16 == 0 and search.is_late(1.5):
+            if number % 16 == 0 and search.is_late(1.4):
                 break
             self._judge(key)
 

@@ -17,7 +17,7 @@ from fuzzfarm.targets.support import deadlines
 
 WORK: Final = 24_000_000
 """The counted work of both versions together for the wide inputs, with the usual budget."""
-CPU_S: Final = deadlines.scaled(20.0)
+CPU_S: Final = deadlines.scaled(15.0)
 """A safeguard for code whose work cannot be counted, such as a slow program."""
 BATCH: Final = 32
 FIXED_SHARE: Final = 0.6

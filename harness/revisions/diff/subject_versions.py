@@ -163,7 +163,7 @@ def _smallest(search: Search, key: str, end: float) -> str:
     seen = {key}
     waiting: list[str] = []
     is_new = True
-    while search.work < end and not search.answers[key][1].hangs and not search.is_late(2.0):
+    while search.work < end and not search.answers[key][1].hangs and not search.is_late(1.6):
         if is_new:
             smaller = search.now.ask_one(Operation.SMALLER, key) or ()
             waiting = [each for each in smaller if each not in seen]

@@ -34,13 +34,18 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
 )
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.contracts import Contract
 
 LEAST_SCALE: Final = 0.25
 """The share of the usual comparison that even the smallest `--executions` gets."""
+JOBS_S: Final = deadlines.scaled(18.0)
+"""The most CPU time for the jobs of a compared subject. Counted work usually ends them earlier."""
+PACKAGE_S: Final = deadlines.scaled(10.0)
+"""The same for a whole package, if the comparisons have run every changed statement."""
 
 
 def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:
@@ -61,14 +66,17 @@ def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:
     # The check that replays a claim need not be among the selected ones.
     resting.update(job.name for job, _ in regressions if job.name not in jobs)
     jobs |= {job.name: job for job, _ in regressions if job.name not in jobs}
+    reached = {index for compared in comparisons for index in compared.reached}
     sharing = plan.options.sharing
     if sharing is not None:
         work = {name: count for compared in comparisons for name, count in compared.work.items()}
-        sharing = dataclasses.replace(sharing, work=work)
+        limits_s = {name: most for each in comparisons for name, most in each.limits_s.items()}
+        if reached and len(reached) == sharing.statements:
+            limits_s |= dict.fromkeys(filter(front_ends.is_of_package, jobs), PACKAGE_S)
+        sharing = dataclasses.replace(sharing, work=work, limits_s=limits_s)
     options = dataclasses.replace(
         plan.options, sharing=sharing, regressions=regressions, resting=frozenset(resting)
     )
-    reached = {index for compared in comparisons for index in compared.reached}
 
     def conclude(results: Results) -> Iterator[Item]:
         yield from plan.conclude(results._replace(statements=results.statements | reached))
@@ -109,6 +117,8 @@ class _Comparison:
         self._is_cut_short = False
         self.work: dict[str, int] = {}
         """The items of `Sharing.work`."""
+        self.limits_s: dict[str, float] = {}
+        """The items of `Sharing.limits_s`. Only a compared subject has any."""
         self.regressions: list[tuple[Job, bytes]] = []
         self.reached: set[int] = set()
 
@@ -156,6 +166,7 @@ class _Comparison:
 
     def _compare(self, search: Search) -> None:
         search.run()
+        self.limits_s = {job.name: JOBS_S / len(self._jobs) for job in self._jobs}
         self._inputs = search.compared()
         self._is_cut_short = search.is_cut_short
         self.reached = search.reached()

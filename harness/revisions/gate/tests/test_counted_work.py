@@ -1,5 +1,6 @@
 """The default gate of a slow subject runs fewer executions, and always the same number."""
 
+import dataclasses
 import json
 
 import pytest
@@ -24,3 +25,14 @@ def test_the_executions_follow_the_work_of_the_subject(tmp_path):
     assert executions(project) == few
     project.edit("    file = os", SLOW.replace("30_000", "1"))
     assert executions(project) > 5 * few
+
+
+@pytest.mark.integration
+def test_work_that_cannot_be_counted_ends_at_the_safeguards(tmp_path):
+    project = Project(tmp_path, "path")
+    farm = dataclasses.replace(project.farm, variables={"FUZZ_DEADLINE_FACTOR": "1"})
+    project.edit("    file = os", "    sum(range(1_000_000))\n    file = os")
+    done = farm.fuzz("gate", "path:contain", "--base", "HEAD")
+    assert done.code == 0, done.stdout + done.stderr
+    assert "are very slow in one of the versions" in done.stdout
+    assert "ended early, because the code is slow" in done.stderr
