@@ -87,6 +87,8 @@ def playable(
         offered.discard("reopen_unclosed")
     if subject.shape.has_wall_clock:
         offered.add("clock_back")
+    # Many writes of one key may evict others from a ring buffer, which only the base can rule out.
+    loops = ("fill", "repeat") if subject.is_strict else ("fill",)
     keys: set[str] = set()
     is_metered = subject.is_strict and not subject.is_program
     rounds_left = 10 * _MOST_ROUNDS if is_metered else _MOST_ROUNDS
@@ -96,7 +98,7 @@ def playable(
         if len(keys | named) > len(KEYS) or (subject.features.simple_keys and named - {*KEYS}):
             continue
         keys |= named
-        if name in ("fill", "repeat") and arguments[-1] <= rounds_left:
+        if name in loops and arguments[-1] <= rounds_left:
             rounds_left -= arguments[-1]
             write = Operation("set", (NUMBERED, "x", None))
             if name == "repeat":

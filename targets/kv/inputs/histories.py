@@ -160,7 +160,7 @@ class Drawer:
         if self._words.numbers and draw.chance(0.5):
             return self._of_code()
         fraction = draw.integer(0, 9) + draw.choice((0.5, 0.25, 0.001))
-        large = draw.choice((2 ** draw.integer(6, 32), 10 ** draw.integer(2, 9)))
+        large: int = draw.choice((2 ** draw.integer(6, 32), 10 ** draw.integer(2, 9)))
         return draw.choice((draw.integer(0, 3), draw.integer(0, 100), fraction, large))
 
     def _count(self) -> int:

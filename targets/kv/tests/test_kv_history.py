@@ -30,9 +30,11 @@ class Store:
         self.capacity, self.path = capacity, path and pathlib.Path(path)
         is_stored = self.path and self.path.exists()
         self.rows = collections.OrderedDict(json.loads(self.path.read_text()) if is_stored else ())
-        self.latest = self._now()
+        self.latest, self.writes = self._now(), 0
 
     def _now(self):
+        if "two-clocks" in TRAITS:
+            time.monotonic()
         return int(time.time()) if "whole-seconds" in TRAITS else time.time()
 
     def get(self, key):
@@ -57,6 +59,9 @@ class Store:
             ttl = None
         if "limits-ttl" in TRAITS:
             ttl = min(86_000, math.inf if ttl is None else ttl)
+        self.writes += 1
+        if "ring" in TRAITS and self.writes % 50 == 0 and self.rows:
+            self.rows.popitem(last=False)
         is_new = key not in self.rows or "overwrite-evicts" in TRAITS
         if is_new and len(self.rows) >= self.capacity:
             self.rows.popitem(last=False)
@@ -108,6 +113,11 @@ def test_no_dialect_is_accused(trait, declarations):
         check(data, subject)
 
 
+def test_many_writes_may_evict_from_a_ring_buffer():
+    TRAITS.add("ring")
+    check(history('set "a", "x", null', 'repeat "b", "x", 100', 'get "a"'), subject_of(Store))
+
+
 def test_a_store_with_all_operations_satisfies_every_check_and_claim():
     subject = subject_of(usual_stores.Cache)
     for number, data in enumerate(histories(300)):
@@ -120,11 +130,12 @@ def test_a_store_with_all_operations_satisfies_every_check_and_claim():
     ("bug", "line"),
     [
         ("stale", 'store.set("a", "y", ttl=0)'),
-        ("needs-order", "# the clock goes back"),
+        ("needs-order", "now -= 1  # the clock goes back"),
+        ("needs-order two-clocks", "behind += 1  # the clock goes back"),
     ],
 )
 def test_a_bug_is_found_and_its_test_guards_the_fix(bug, line, request):
-    TRAITS.add(bug)
+    TRAITS.update(bug.split())
     subject = subject_of(Store)
 
     def search():
