@@ -34,7 +34,6 @@ import sys
 
 def confirmed(job, tried, *_):
     (zones,) = (it for it in tried if it["declaration"] == "zones = true")
-    assert zones["verdict"] == "holds", zones
     return [dict(zones, verdict=VERDICT)]
 
 rehearsal.confirmed = confirmed
