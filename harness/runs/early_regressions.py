@@ -141,7 +141,7 @@ class EarlyRegressions:
             yield event
         lines = [
             f"{crash.id} is a regression, so the gate will fail: {crash.title}",
-            f"  the base passes, and now {shown_input(crash)}",
+            f"  the base passes, but the change fails: {shown_input(crash)}",
         ]
         if len(self._regressions) == 1:
             lines.append("  the gate continues; Ctrl-C ends it, and prints the whole finding")

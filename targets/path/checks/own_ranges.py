@@ -62,9 +62,11 @@ def _require_part(request: Request, content: bytes, server: FileServer) -> None:
 
 
 def _at_the_ends(size: int) -> Iterator[bytes]:
-    spans = [(0, 0), (0, ""), (1, size - 2), (0, size - 1), (0, size), (size - 1, ""), (size, "")]
-    spans += [(size - 1, size - 1), ("", 1), ("", size - 1), ("", size), ("", size + 1)]
-    return (f"bytes={first}-{last}".encode() for first, last in spans)
+    last = size - 1
+    closed = ("0-0", f"1-{last - 1}", f"0-{last}", f"0-{size}", f"{last}-{last}")
+    open_ended = ("0-", f"{last}-", f"{size}-")
+    suffixes = ("-1", f"-{last}", f"-{size}", f"-{size + 1}")
+    return (f"bytes={span}".encode() for span in (*closed, *open_ended, *suffixes))
 
 
 def _content(target: bytes, server: FileServer) -> bytes | None:
