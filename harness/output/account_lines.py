@@ -37,13 +37,19 @@ def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
     yield from _without_success(items)
 
 
-def never_planned(items: Sequence[Item], shown: Collection[str]) -> Iterator[str]:
-    """Yield what counts as an untested job, but was left out before the run began."""
-    names: dict[str, list[str]] = collections.defaultdict(list)
+def omitted(items: Sequence[Item], shown: Collection[str]) -> Iterator[Item]:
+    """Yield what counts as an untested job, but has no job and decides no exit code."""
     for item in items:
         is_omitted = item["kind"] == Owed.JOB and not (item["job"] or item["exit_code"])
         if is_omitted and not item["tested"] and item["detail"] not in shown:
-            names[item["detail"]].append(short_form(item["name"]))
+            yield item
+
+
+def never_planned(items: Sequence[Item], shown: Collection[str]) -> Iterator[str]:
+    """Yield the lines for the jobs that were left out before the run began."""
+    names: dict[str, list[str]] = collections.defaultdict(list)
+    for item in omitted(items, shown):
+        names[item["detail"]].append(short_form(item["name"]))
     for reason, alike in names.items():
         if reason and len(alike) > omissions.SHOWN_IF_LONG:
             yield omissions.line_of("target", alike, reason)

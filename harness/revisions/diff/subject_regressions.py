@@ -61,7 +61,7 @@ class Regressions:
                 break
             if number % 16 == 0 and search.is_late(1.4):
                 break
-            self._judge(key)
+            self.judge(key)
 
     def _add_fatal(self, keys: Sequence[str]) -> None:
         """Leave the first input that may hang, or that ends the process, to a clean process."""
@@ -77,7 +77,8 @@ class Regressions:
     def _claims_of(self, key: str) -> list[str]:
         return [*(self.search.now.ask_one(Operation.CLAIMS, key) or ())]
 
-    def _judge(self, key: str) -> None:
+    def judge(self, key: str) -> None:
+        """Add the regressions among the claims of an input."""
         claims = self._claims_of(key)
         if not self._broken.isdisjoint(claims):
             self.explained.add(key)

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import marshal
 import pathlib
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.changes.changed_files import Changes
@@ -16,6 +16,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
+from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
 from fuzzfarm.harness.revisions.diff.subject_search import Search
 from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, source_of
 from fuzzfarm.targets.discovery import default_subjects
@@ -107,12 +108,16 @@ def from_folders(job: Job, name: str, folders: Sequence[str]) -> Job:
     return dataclasses.replace(job, selected=on_base, learned=Contract())
 
 
-def changed_calls(search: Search, hidden: Collection[str] = ()) -> list[ChangedCall]:
-    """Return the differences that new processes repeat, apart from those of some inputs."""
+def changed_calls(search: Search, regressions: Regressions | None = None) -> list[ChangedCall]:
+    """Return the differences that new processes repeat, apart from those that are regressions."""
+    hidden = regressions.explained if regressions else set()
     keys = [key for key in search.answers if search.differs(key) and key not in hidden]
     fixed = search.by_turns(sorted((key for key in keys if source_of(key) != WIDE), key=len))
     wide = _reduced(search, [key for key in keys if source_of(key) == WIDE])
-    keys = [*wide, *fixed[:MOST_REPEATED]]
+    for key in wide:
+        if regressions and not search.answers[key][1].hangs:
+            regressions.judge(key)  # a reduced input may break a rule that its origin did not
+    keys = [key for key in (*wide, *fixed[:MOST_REPEATED]) if key not in hidden]
     if not keys:
         return []
     hanging = [key for key in keys if search.answers[key][1].hangs]

@@ -173,10 +173,10 @@ class _Comparison:
         self._rejections = [*_rejections(search)]
         regressions = Regressions(search)
         regressions.find()
+        changed = subject_versions.changed_calls(search, regressions)
         self.regressions = [
             (self._job_of(source_of(key)), data_of(key)) for key in regressions.claims
         ]
-        changed = subject_versions.changed_calls(search, regressions.explained)
         # The jobs report the valid inputs that now fail.
         changed = [
             call
@@ -240,14 +240,15 @@ class _Comparison:
         """Return the item for inputs that were not compared, unless a job shows the cause."""
         if not self._code.changes.commit:
             return []
+        part = "the comparison"
         if self._base is None:
             reason = "the base lacks the subject, or fails on its sample"
         elif self._is_cut_short:
-            reason = subjects.CUT_SHORT
+            part, reason = "the rest of the comparison", subjects.CUT_SHORT
         else:
             return []
         subject = f"{self._job.selected.found.name}@{self._job.selected.subject_name}"
-        return [not_tested(Owed.JOB, f"the comparison of {subject} with the base", reason)]
+        return [not_tested(Owed.JOB, f"{part} of {subject} with the base", reason)]
 
 
 def _rejections(search: Search) -> Iterator[_Rejection]:

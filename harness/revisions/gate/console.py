@@ -109,6 +109,8 @@ class GateConsole:
             jobs += contract_lines.comparison(contract)
         jobs += job_lines.shortcomings(record, is_verbose=self._is_verbose)
         jobs += account_lines.lines(record.items, record.omissions.reasons)
+        for item in account_lines.omitted(record.items, record.omissions.reasons):
+            jobs.append(f"  not tested: {with_short_names(item['name'])}: {item['detail']}")
         jobs += account_lines.unexecuted(record.items)
         parts = (lines, jobs, open_crashes.of_gate(record, run))
         lines, jobs, ending = ([*fitting.fitted(part, width)] for part in parts)

@@ -61,6 +61,8 @@ MUTATIONS: Final = 600
 """The number of inputs from which a target derives valid ones."""
 MOST_CALLS: Final = 60
 """The number of calls from which on an input is not compared, because no one would read them."""
+MOST_COUNTED: Final = 2000
+"""The number of calls that are recorded, so that those of a program count as work."""
 MOST_CLAIMS: Final = 60
 MOST_SMALLER: Final = 200
 MOST_WORK: Final = 400_000
@@ -234,7 +236,7 @@ class _Version:
         source = source_of(key)
         send = self._sending(source, data_of(key))
         results: list[Any] = []
-        with acceptance.collecting() as rejections, calls.recording(MOST_CALLS) as made:
+        with acceptance.collecting() as rejections, calls.recording(MOST_COUNTED) as made:
             most = self._most_work if source == WIDE else math.inf
             error = self._metered(lambda: results.append(send()), most)
         has_called = bool(made) or source != WIDE
@@ -267,7 +269,7 @@ class _Version:
         except (BrokenSampleError, FarmError):  # the code cannot be called with these features
             return Verdict("", "", UNIT_OF_COST, is_known=False)
         check = load(self._checks[claim.check].check)
-        with calls.recording(MOST_CALLS) as made:
+        with calls.recording(MOST_COUNTED) as made:
             error = self._metered(lambda: check(claim.data, subject), self._most_work)
         work = self._work(made)
         if error is None or isinstance(error, _STOPS):

@@ -37,6 +37,8 @@ _LINES: Final = {
     "reopen_unclosed": "reopen the store without closing it",
     "close": "store.close()",
 }
+_SURELY_KEPT_S: Final = 86_400
+"""The time after which a key may be gone by policy, because stores cap their times to live."""
 _PLAIN_VALUES: Final = ("x", "y", "z")
 _PLAIN_RESULTS: Final = (type(None), int, float, str, bytes, list, tuple, dict)
 
@@ -122,6 +124,8 @@ def _claims(subject: OwnStore, data: bytes) -> Iterator[Claim]:
             demands = DEMANDS
         elif operation.name in ("set", "fill", "repeat", *_LINES):
             demands = DEMANDS[-1:]
+        if sum(given[0] for name, given in earlier if name == "wait") > _SURELY_KEPT_S:
+            demands = [demand for demand in demands if demand != DEMANDS[-1]]
         needs = _PERSISTENT if _reopens(earlier) else ()
         for demand in demands:
             yield Claim("history", FORMAT.encode([Operation("judge", (demand,)), *earlier]), needs)
