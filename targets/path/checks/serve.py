@@ -11,7 +11,14 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.checks import file_headers, own_ranges, preconditions, ranges, right_file, rules
+from fuzzfarm.targets.path.checks import (
+    file_headers,
+    own_ranges,
+    preconditions,
+    ranges,
+    right_file,
+    rules,
+)
 from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
