@@ -11,6 +11,7 @@ from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import pending, store, stored_meanings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rule
+from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import describe
@@ -179,11 +180,18 @@ class GateBase:
         has_usual_values = Rule.CALLBACK.code in rules and _OF_USE.issuperset(rules)
         if _is_type_error(stored) and not has_usual_values:
             return False
+        if Rule.ASSERTED.code in rules and any(map(self._is_changed, failure.frames[-1:])):
+            return False  # a new check of the arguments is a rejection, like a new `raise`
         near = {(file, scope.rpartition(".")[2]) for file, scope, _ in self.code.change.focus.near}
         return any(
             (os.path.realpath(frame.file), frame.function.rpartition(".")[2]) in near
             for frame in frames_of(failure)
         )
+
+    def _is_changed(self, frame: Frame) -> bool:
+        file = os.path.realpath(frame.file)
+        points = (point for hunk in self.code.change.hunks for point in hunk.own)
+        return any(point.file == file and point.line <= frame.line <= point.end for point in points)
 
     def _is_brought(self, crash: FailingCrash, outcome: OnBase) -> bool:
         if crash.is_possible:  # only the base can show that its unusual input is valid

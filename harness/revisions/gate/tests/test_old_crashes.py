@@ -402,3 +402,12 @@ def test_a_shallow_or_partial_clone_can_run_its_base(tmp_path, options):
 @pytest.mark.integration
 def test_a_clone_without_the_base_has_only_new_crashes(tmp_path):
     assert_new(gate_in_clone(tmp_path, "--depth=1"), "this shallow clone does not have HEAD~1")
+
+
+@pytest.mark.integration
+def test_a_new_assertion_on_the_arguments_is_a_rejection(tmp_path):
+    library = 'def half(count: int):\n    """Return a half."""\n    return count // 2\n'
+    farm = committed(tmp_path, {"pyproject.toml": PACKAGE["pyproject.toml"], "rows.py": library})
+    edit(farm.project / "rows.py", "    return", "    assert count > 0\n    return")
+    done = gate(farm)
+    assert (done.code, "1 possible bug" in done.stdout) == (0, True), done
