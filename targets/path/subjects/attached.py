@@ -47,9 +47,14 @@ def attach(address: str) -> FileServer:
         raise FarmError(f"{address!r} is a {type(app).__name__}, which cannot be called: {FORM}")
     log = capture()
     ask = wsgi.asker(app, log) if scheme == "wsgi" else asgi.asker(app, Loop(), log)
-    package = sys.modules[rest.partition(":")[0].partition(".")[0]]
-    location = getattr(package, "__path__", None) or [package.__file__ or "."]
-    return _watched(address, ask, pathlib.Path(next(iter(location))).parent)
+    return _watched(address, ask, _folder_around(rest))
+
+
+def _folder_around(name: str) -> pathlib.Path | None:
+    """Return the folder from which an object's package was imported, if it has one."""
+    package = sys.modules.get(name.partition(":")[0].partition(".")[0])
+    locations = (*getattr(package, "__path__", ()), getattr(package, "__file__", None))
+    return pathlib.Path(locations[0]).parent if locations[0] else None
 
 
 def _lacks_package(error: BaseException, name: str) -> bool:

@@ -120,9 +120,8 @@ def test_a_useless_response_gives_no_verdict(
     assert remarks.untested_counts() == {reason: count}
 
 
-def test_serve_applies_only_where_the_files_are_known() -> None:
-    known = {name for name, subject in path.TARGET.subjects.items() if not subject.argument}
-    assert set(path.TARGET.checks["serve"].subjects) == {*known, "code"}
+def test_serve_applies_to_the_servers_of_users_too() -> None:
+    assert set(path.TARGET.checks["serve"].subjects) == set(path.TARGET.subjects)
 
 
 @pytest.mark.integration
