@@ -13,6 +13,7 @@ from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
 
 _OUTSIDE: Final = ("", "secret.txt", "secret", "secret/", "www_private/secret.txt", "zone.txt")
 """Names next to the root, which sort before and after its own."""
+_MOST_TYPES: Final = 4
 _ALLOWED_IN_PATHS: Final = "/!$&'()*+,;=:@"
 _STARTS: Final = ("/", "//", "/./", "/docs/../", "/missing/../", "/hello.txt/../", "/docs//../")
 _PARENTS: Final = (
@@ -52,6 +53,11 @@ def respelled(names: Iterable[str]) -> Iterator[str]:
         yield "/" + "/".join("%" + part.encode().hex("%") for part in name.split("/"))
 
 
+def of_each_type() -> Iterator[str]:
+    """Yield the URL of a file next to the root for each usual type."""
+    return (f"/../secret.{ending.decode()}" for ending in TYPES)
+
+
 def _extreme() -> Iterator[str]:
     yield from ("/%", "/%4", "/%zz", "/.", "/...", "/~", "/%0a", "/hello.txt/a", "/C:/hello.txt")
     yield from ("/" + "a" * size for size in (255, 256))
@@ -63,7 +69,8 @@ def _escapes() -> Iterator[str]:
         yield from (f"{start}../{name}" for start in _STARTS)
         yield from (f"{start}{{base}}/{name}" for start in ("", "/", "//", "/docs/"))
         yield from (f"/{{base%}}%2f{name}", f"/{{base}}/www/../{name}")
-    yield from (f"/../secret.{ending.decode()}" for ending in TYPES)
+    # The search for a suspect line samples the examples, so that similar ones must stay few.
+    yield from itertools.islice(of_each_type(), _MOST_TYPES)
     for parent, separator in itertools.product(_PARENTS, _SEPARATORS):
         yield f"/{parent}{separator}secret.txt"
     for link in LINKS:

@@ -26,6 +26,7 @@ _DISCLOSING: Final = ("hidden-files", "hidden-links")
 
 def _examples(_resolver: ResolverSubject) -> Iterator[bytes]:
     yield from examples.examples("contain")
+    yield from map(str.encode, examples.of_each_type())
     yield from examples.examples("serve")
 
 
