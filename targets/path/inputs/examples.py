@@ -13,7 +13,6 @@ from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
 
 _OUTSIDE: Final = ("", "secret.txt", "secret", "secret/", "www_private/secret.txt", "zone.txt")
 """Names next to the root, which sort before and after its own."""
-_MOST_TYPES: Final = 4
 _ALLOWED_IN_PATHS: Final = "/!$&'()*+,;=:@"
 _STARTS: Final = ("/", "//", "/./", "/docs/../", "/missing/../", "/hello.txt/../", "/docs//../")
 _PARENTS: Final = (
@@ -69,8 +68,6 @@ def _escapes() -> Iterator[str]:
         yield from (f"{start}../{name}" for start in _STARTS)
         yield from (f"{start}{{base}}/{name}" for start in ("", "/", "//", "/docs/"))
         yield from (f"/{{base%}}%2f{name}", f"/{{base}}/www/../{name}")
-    # The search for a suspect line samples the examples, so that similar ones must stay few.
-    yield from itertools.islice(of_each_type(), _MOST_TYPES)
     for parent, separator in itertools.product(_PARENTS, _SEPARATORS):
         yield f"/{parent}{separator}secret.txt"
     for link in LINKS:

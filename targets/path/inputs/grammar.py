@@ -99,6 +99,8 @@ def _request(method: bytes, target: bytes, headers: list[bytes]) -> bytes:
 
 def _target(draw: Draw) -> bytes:
     target = draw.choice(BUILDERS)(draw)
+    if draw.chance(0.04):  # a branch for one type of file may lack even the plainest check
+        return _retype(draw, draw.choice((b"", _prefix(draw))) + b"/../secret.txt")
     if b"secret.txt" in target and draw.chance(0.3):
         target = _retype(draw, target)
     if draw.chance(0.12):

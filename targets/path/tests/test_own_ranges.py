@@ -1,5 +1,6 @@
 """A user's application gets the rules for ranges, and a resolver every type of outside file."""
 
+import random
 import re
 import sys
 
@@ -7,6 +8,8 @@ import pytest
 
 from fuzzfarm.targets.path.checks import contain, serve
 from fuzzfarm.targets.path.inputs import examples, site
+from fuzzfarm.targets.path.inputs.grammar import PATHS
+from fuzzfarm.targets.path.inputs.spellings import TYPES
 from fuzzfarm.targets.path.interface import Features, ResolverSubject
 from fuzzfarm.targets.path.subjects.attached import attach
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -88,9 +91,9 @@ def resolver_that_trusts(pattern):
     return ResolverSubject(resolve, made, Features())
 
 
-def test_the_examples_aim_at_scripts_outside_the_root():
+def test_the_compared_examples_aim_at_scripts_outside_the_root():
     resolver = resolver_that_trusts(r"\.php$")
-    (data,) = [data for data in examples.examples("contain") if data.endswith(b".php")]
+    (data,) = [url.encode() for url in examples.of_each_type() if url.endswith(".php")]
     with pytest.raises(Violation, match="leaves the root"):
         contain.check(data, resolver)
 
@@ -98,3 +101,9 @@ def test_the_examples_aim_at_scripts_outside_the_root():
 def test_a_type_that_no_list_has_is_planted():
     with pytest.raises(Violation, match="leaves the root"):
         contain.check(b"/../secret.xyzzy", resolver_that_trusts(r"\.xyzzy$"))
+
+
+def test_a_run_draws_every_usual_type():
+    rng = random.Random(0)
+    drawn = b"\n".join(PATHS.mutate(b"", 200, rng) for _ in range(20_000))
+    assert all(b"secret." + ending in drawn for ending in TYPES)
