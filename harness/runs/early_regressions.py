@@ -23,7 +23,7 @@ from fuzzfarm.harness.planning.comparison import FailureRepeats
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.base_verdicts import location_of
 from fuzzfarm.harness.runs.confirmation.findings import Findings
-from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
+from fuzzfarm.harness.runs.confirmation.reproduction import sure_tries
 from fuzzfarm.harness.runs.failure_intake import Occurrence
 from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.targets.toolkit import doubts
@@ -102,6 +102,8 @@ class EarlyRegressions:
                         return
                     if outcome.failure is not None:
                         yield FailedInput(job, data, outcome.failure)
+                        if outcome.failure.kind == "hang":
+                            break  # the jobs report the others, which may take as long
 
     def _question(self, failed: FailedInput) -> FailureRepeats:
         crash = failed.as_crash(self._findings.home)
@@ -130,7 +132,7 @@ class EarlyRegressions:
                 crash=crash.id,
                 new=True,
                 state="confirmed",
-                reproduced=f"{_tries(failed)}/{_tries(failed)}",
+                reproduced=f"{sure_tries(failed.failure)}/{sure_tries(failed.failure)}",
                 kind=crash.kind,
                 title=early_title(crash),
                 size_bytes=len(crash.data),
@@ -162,14 +164,10 @@ class EarlyRegressions:
             crash = failed.as_crash(findings.home).id
             found = findings.found.get(crash)
             if found is None or found.state != "confirmed":
-                events = findings.confirm(failed, failed.job, _tries(failed))
+                events = findings.confirm(failed, failed.job, sure_tries(failed.failure))
                 yield from ((failed.job, event) for event in events)
             findings.regressions[crash] = failed
 
 
 def _order(failed: FailedInput) -> tuple[int, int]:
     return failed.failure.weakness, doubts.size(failed.data)
-
-
-def _tries(failed: FailedInput) -> int:
-    return SURE_HANG if failed.failure.kind == "hang" else SURE

@@ -60,8 +60,10 @@ class SlowJobs:
         for state in filter(None, map(host.status, [worker.pid, *host.descendants(worker.pid)])):
             used_s[state.pid] = state.cpu_s
         before, self._executions[name] = self._executions.get(name), worker.executions()
-        # An execution that takes long may be a hang, which needs its whole time limit.
-        if sum(used_s.values()) > self._limits_s[name] and before != self._executions[name]:
+        # An execution that takes long may be a hang, which needs its whole time limit. That of a
+        # machine is up to a minute, and the comparison has looked for hangs in the same calls.
+        may_end = before != self._executions[name] or running.job.selected.check.is_state_machine
+        if may_end and sum(used_s.values()) > self._limits_s[name]:
             return "the code is slow; --executions N lifts this limit"
         return ""
 

@@ -29,6 +29,7 @@ from fuzzfarm.harness.engines.choices.rarity import Rarity
 from fuzzfarm.harness.engines.choices.sequences import Sequences
 from fuzzfarm.harness.engines.choices.stored_parents import StoredParents, keyed
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
+from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
@@ -439,7 +440,8 @@ class Explorer:
             return
 
         def again() -> None:
-            with contextlib.suppress(Exception):  # the search itself reports a flaky test
+            # The search itself reports a flaky test, and tracing may make a slow one exceed its time.
+            with contextlib.suppress(Exception, Hang):
                 self.case.execute(ConjectureData.for_choices(data.choices))
 
         trace = self._tracer.trace(again)

@@ -30,8 +30,6 @@ MOST_OF_RULE: Final = 2
 """The number of regressions for one rule. Further ones are mostly other symptoms of one bug."""
 SLOW_FACTOR: Final = 50
 """The factor by which an input's work must have grown, so that its replay looks for a hang."""
-MOST_FATAL: Final = 3
-"""The number of claims that are replayed for an input that now hangs or ends the process."""
 
 
 @dataclasses.dataclass
@@ -68,10 +66,14 @@ class Regressions:
         for key in keys:
             old, new = self.search.answers[key]
             is_slower = new.is_slow and old.work * SLOW_FACTOR < new.work
-            if (new.hangs or is_slower) and not (old.hangs or old.has_failed):
+            if self.search.is_fatal(key) or (is_slower and not old.has_failed):
                 if self.search.now.is_spent:  # listing the claims does not call the code
                     self.search.now.ends -= 1
-                self.claims += self._claims_of(key)[-MOST_FATAL:]
+                claims = self._claims_of(key)
+                # Targets put the claim about the whole input at one of the ends.
+                self.claims += dict.fromkeys((*claims[-1:], *claims[:1]))
+                if new.hangs and claims:
+                    self.explained.add(key)
                 return
 
     def _claims_of(self, key: str) -> list[str]:

@@ -72,6 +72,11 @@ class Search:
             return False
         return new.hangs or new.digest not in ("", old.digest)
 
+    def is_fatal(self, key: str) -> bool:
+        """Return whether an input that the base has answered now hangs or ends the process."""
+        old, new = self.answers[key]
+        return new.hangs and not (old.hangs or old.has_failed)
+
     def by_turns(self, keys: Iterable[str]) -> list[str]:
         """Return inputs in an order in which a frequent kind of difference hides no rare one."""
         kinds: dict[tuple[object, ...], list[str]] = {}

@@ -14,7 +14,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.revisions.gate.time_limit import CutShortError, why_stopped
-from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
+from fuzzfarm.harness.runs.confirmation.reproduction import SURE, sure_tries
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import screening
 from fuzzfarm.targets.support import deadlines
@@ -92,7 +92,7 @@ def _failing_each_time(
     failure = attempt()
     if failure is None:
         return None
-    repeats = (SURE_HANG if failure.kind == "hang" else SURE) - 1
+    repeats = sure_tries(failure) - 1
     is_sure = all(attempt() for _ in range(repeats))
     return FailedInput(job, data, failure) if is_sure else None
 

@@ -29,7 +29,7 @@ from fuzzfarm.targets.toolkit import doubts
 SURE = 5
 """The number of attempts that must all fail to confirm a crash in a deterministic run."""
 SURE_HANG = 3
-"""The lower number of attempts for a hang, each of which takes the whole time limit."""
+"""The lower number of attempts for a failure that takes a whole limit on time or memory."""
 MANY = 3
 """The number of waiting replays above which it pays to import a subject in more processes."""
 SLOW_S = 1.0
@@ -285,7 +285,7 @@ class Trials:
 
     def _is_to_fail_again(self, last: Verdict) -> bool:
         """Return whether the input must fail once more to be confirmed."""
-        enough = SURE_HANG if last.failure.kind == "hang" else SURE
+        enough = sure_tries(last.failure)
         if last.suspect.regression and last.suspect.is_spare():  # it only adds a witness
             return False
         return self._deterministic and last.failed == last.tries < enough
@@ -382,3 +382,8 @@ def _without_replay(suspect: Suspect) -> Verdict:
 
 def _not_reproduced(suspect: Suspect, tries: int) -> Verdict:
     return Verdict(suspect, suspect.failure, suspect.fingerprint, 0, tries)
+
+
+def sure_tries(failure: Failure) -> int:
+    """Return the number of attempts that confirm a failure in a deterministic run."""
+    return SURE_HANG if failure.kind in ("hang", "memory") else SURE

@@ -55,6 +55,7 @@ def _of_calendar() -> Iterator[Probe]:
             fields = (term.format(4) if other is field else "*" for other in FIVE[2:])
             probe = Probe(f"0 0 {' '.join(fields)}", ticks=_TWICE)
             yield from (_aimed(probe, 0, lead_s) for lead_s in (_DAY_S, -_DAY_S))
+    yield from (Probe(word, ticks=_TWICE) for word in expressions.WORDS)
     for date in _MONTH_ENDS:
         for days in ("* * *", "1 * *", f"{date[2]} {date[1]} *", "L * *"):
             yield Probe(f"30 23 {days}", "UTC", calendar.timegm((*date, 23, 0, 0)), _TWICE)
