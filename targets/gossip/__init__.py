@@ -78,7 +78,7 @@ TARGET = Target(
             dictionary=None,
             rarely_blurred=True,
             subjects=(CODE,),
-            timeout_s=6.0,
+            timeout_s=4.0,
         ),
         "bytes": Fuzz(
             check=f"{ME}.checks.bytes:check",

@@ -440,7 +440,7 @@ class Explorer:
             return
 
         def again() -> None:
-            # The search itself reports a flaky test, and tracing may make a slow one exceed its time.
+            # The search itself reports a flaky test. Tracing may make a slow one look like a hang.
             with contextlib.suppress(Exception, Hang):
                 self.case.execute(ConjectureData.for_choices(data.choices))
 

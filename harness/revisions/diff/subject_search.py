@@ -58,10 +58,12 @@ class Search:
     def send(self, keys: Sequence[str]) -> None:
         """Add the answers of both versions to some inputs."""
         keys = [key for key in dict.fromkeys(keys) if key not in self.answers]
-        before, after = (_answers(version, keys) for version in (self.base, self.now))
+        before = _answers(self.base, keys)
+        after = _answers(self.now, keys[: len(before)])
         for key, old, new in zip(keys, before, after, strict=False):
             self.answers[key] = old, new
             self.work += old.work + new.work
+            self.is_cut_short |= self.is_fatal(key)  # many further inputs may take as long
 
     def differs(self, key: str) -> bool:
         """Return whether both versions have answered an input, and not alike."""

@@ -14,6 +14,7 @@ import pathlib
 import time
 from collections.abc import Hashable, Iterator
 
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.meaning import attached
 from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.fork_servers import subject_of
