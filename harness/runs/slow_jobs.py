@@ -15,6 +15,8 @@ from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.targets.support.platform import host
 
 REVIEW_S: Final = 0.25
+LONGEST_HANG_S: Final = 10.0
+"""The longest time limit that is waited for. The comparison looks for new hangs by counted work."""
 
 
 class SlowJobs:
@@ -60,9 +62,8 @@ class SlowJobs:
         for state in filter(None, map(host.status, [worker.pid, *host.descendants(worker.pid)])):
             used_s[state.pid] = state.cpu_s
         before, self._executions[name] = self._executions.get(name), worker.executions()
-        # An execution that takes long may be a hang, which needs its whole time limit. That of a
-        # machine is up to a minute, and the comparison has looked for hangs in the same calls.
-        may_end = before != self._executions[name] or running.job.selected.check.is_state_machine
+        # An execution that takes long may be a hang, which needs its whole time limit.
+        may_end = before != self._executions[name] or worker.timeout_s > LONGEST_HANG_S
         if may_end and sum(used_s.values()) > self._limits_s[name]:
             return "the code is slow; --executions N lifts this limit"
         return ""
