@@ -63,7 +63,8 @@ class SlowJobs:
             used_s[state.pid] = state.cpu_s
         before, self._executions[name] = self._executions.get(name), worker.executions()
         # An execution that takes long may be a hang, which needs its whole time limit.
-        may_end = before != self._executions[name] or worker.timeout_s > LONGEST_HANG_S
+        is_patient = running.job.selected.check.timeout_s > LONGEST_HANG_S
+        may_end = before != self._executions[name] or is_patient
         if may_end and sum(used_s.values()) > self._limits_s[name]:
             return "the code is slow; --executions N lifts this limit"
         return ""
