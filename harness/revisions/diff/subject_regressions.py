@@ -84,7 +84,7 @@ class Regressions:
         claims = self._claims_of(key)
         if not self._broken.isdisjoint(claims):
             self.explained.add(key)
-        claims = [claim for claim in claims if claim not in self._judged]
+        claims = [claim for claim in dict.fromkeys(claims) if claim not in self._judged]
         self._judged.update(claims)
         replies = self.search.now.ask(Operation.VERDICT, claims)
         verdicts = [self._charged(reply) for reply in replies]

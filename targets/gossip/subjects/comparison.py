@@ -6,6 +6,7 @@ Only settled answers are compared, and only if they are the same with two seeds.
 from __future__ import annotations
 
 import dataclasses
+import math
 import random
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -29,6 +30,8 @@ from fuzzfarm.targets.toolkit.token_mutations import Words
 _LEAVES_WITHIN_TICKS: Final = 10
 _PROMPT_TICKS: Final = 4
 """The ticks in which the base has to notice a leave, so that the change gets time to spare."""
+_FLOOD: Final = 100
+"""The datagrams of a node in a tick or a second that end a scenario, which would take minutes."""
 _CHANGES: Final = ("write", "delete")
 
 
@@ -45,6 +48,7 @@ def _undeclared(subject: OwnNodes, operations: Sequence[Operation], ticks: int) 
         "start_stranger": ("secret", True),
     }
     wanted = dict(needs[name] for name, _ in operations if name in needs)
+    wanted["max_rate"] = math.ceil(_FLOOD / min(subject.features.tick, 1))
     return {name: value for name, value in wanted.items() if not getattr(subject.features, name)}
 
 
@@ -115,10 +119,10 @@ def _claims(subject: OwnNodes, data: bytes) -> Iterator[Claim]:
     operations = FORMAT.decode(data)
     ends = (at for at, operation in enumerate(operations) if operation == SETTLE)
     for end in (*ends, len(operations)):
-        more = _undeclared(subject, operations[:end], _LEAVES_WITHIN_TICKS)
-        lines = (features.declaration(name.replace("_", "-"), more[name]) for name in sorted(more))
-        for declarations in dict.fromkeys(((), tuple(lines))):
-            yield Claim("scenario", FORMAT.encode(operations[:end]), declarations)
+        for needing in ((), operations[:end]):
+            more = sorted(_undeclared(subject, needing, _LEAVES_WITHIN_TICKS).items())
+            lines = (features.declaration(name.replace("_", "-"), value) for name, value in more)
+            yield Claim("scenario", FORMAT.encode(operations[:end]), tuple(lines))
 
 
 def _smaller(data: bytes) -> Iterator[bytes]:
