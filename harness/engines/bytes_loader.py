@@ -12,7 +12,9 @@ from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import awaiting, claims, mutator_errors
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule
 
 _FUNCTION_CHECK = "fuzzfarm.targets.frontends.pyfunction.calling:check"
 
@@ -42,9 +44,15 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
 
 def _with_claims(check: Callable[..., object], loaded: Loaded) -> Callable[..., object]:
     def run(data: bytes, subject: object) -> object:
-        if data.startswith(claims.START):
-            data, subject = loaded.opened(data)
-        return check(data, subject)
+        if not data.startswith(claims.START):
+            return check(data, subject)
+        try:
+            return check(*loaded.opened(data))
+        except Violation as violation:
+            rule = violation.broken
+            if isinstance(rule, Rule) and rule.source == DECLARED:
+                violation.broken = dataclasses.replace(rule, source="the base of the change")
+            raise
 
     return run
 

@@ -14,6 +14,8 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
 
+DECLARED: Final = "the subject's declaration"
+"""The source of a rule that no specification has."""
 counts: Final[collections.Counter[str]] = collections.Counter()
 """The number of cases that each rule has judged in this process, and that each excuse covered."""
 

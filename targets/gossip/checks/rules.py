@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _SWIM: Final = "Das, Gupta and Motivala, SWIM (2002)"
-_DECLARED: Final = "the subject's declaration"
 
 RESULT_TYPES: Final = Rule(
     "result-types",
@@ -29,40 +28,40 @@ STAYS_CALM: Final = Rule(
 REPLICATES: Final = Rule(
     "replicates",
     "All nodes agree on one of the latest writes of each key.",
-    _DECLARED,
+    DECLARED,
     needs=("map",),
 )
 KEEPS_OUT: Final = Rule(
     "keeps-out",
     "A node with another secret does not become a member.",
-    _DECLARED,
+    DECLARED,
     Severity.SECURITY,
     needs=("secret",),
 )
 LEAVES: Final = Rule(
-    "leaves", "All members notice a graceful leave in time.", _DECLARED, needs=("leaves-within",)
+    "leaves", "All members notice a graceful leave in time.", DECLARED, needs=("leaves-within",)
 )
 FORGETS: Final = Rule(
     "forgets",
     "A dead member is no longer listed after the declared time.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("forgets-after",),
 )
 MAX_RATE: Final = Rule(
     "max-rate",
     "The nodes never exceed the declared rate of datagrams.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("max-rate",),
 )
 IDLE_RATE: Final = Rule(
     "idle-rate",
     "Idle nodes do not exceed the declared rate of datagrams.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("idle-rate",),
 )
 FITS_DATAGRAM: Final = Rule(
-    "fits-datagram", "No datagram exceeds the declared size.", _DECLARED, needs=("max-datagram",)
+    "fits-datagram", "No datagram exceeds the declared size.", DECLARED, needs=("max-datagram",)
 )

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _COMMANDS: Final = "the Redis commands of the same names"
-_DECLARED: Final = "the subject's declaration"
 
 ANSWERS: Final = Rule(
     "answers", "Each call answers as a dictionary with deadlines would.", _COMMANDS
@@ -20,7 +19,7 @@ HAS_ROOM: Final = Rule(
 CAPACITY: Final = Rule(
     "capacity",
     "A store holds no more keys than its capacity.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("capacity",),
 )

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _PROTOCOL: Final = "the MySQL client/server protocol"
 _MANUAL: Final = "the MySQL manual, SQL Statements"
-_DECLARED: Final = "the subject's declaration"
 
 PACKETS: Final = Rule(
     "packets",
@@ -24,14 +23,14 @@ SEQUENCE_NUMBERS: Final = Rule(
 MAX_PAYLOAD_BYTES: Final = Rule(
     "max-payload-bytes",
     "A payload that is too long is not returned.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("max-payload-bytes",),
 )
 BOUNDED_MEMORY: Final = Rule(
     "bounded-memory",
     "No memory is reserved for bytes that have not arrived.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("bounded-memory",),
 )
@@ -66,12 +65,12 @@ MULTI_STATEMENTS: Final = Rule(
     needs=("multi-statements",),
 )
 DECLARED_READS: Final = Rule(
-    "declared-reads", "A statement of a declared kind is a read.", _DECLARED, needs=("reads",)
+    "declared-reads", "A statement of a declared kind is a read.", DECLARED, needs=("reads",)
 )
 DECLARED_NON_READS: Final = Rule(
     "declared-non-reads",
     "A statement of a declared kind is no read.",
-    _DECLARED,
+    DECLARED,
     needs=("non-reads",),
 )
 IGNORES: Final = Rule(
@@ -84,12 +83,12 @@ SEES_THROUGH: Final = Rule(
     needs=("sees-through",),
 )
 DISTRUSTS: Final = Rule(
-    "distrusts", "A SELECT in a declared form is no read.", _DECLARED, needs=("distrusts",)
+    "distrusts", "A SELECT in a declared form is no read.", DECLARED, needs=("distrusts",)
 )
 DISTINGUISHES: Final = Rule(
     "distinguishes",
     "A statement with a declared first word has another label than an unknown one.",
-    _DECLARED,
+    DECLARED,
     needs=("distinguishes",),
 )
 

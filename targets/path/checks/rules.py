@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _URI: Final = "RFC 3986"
-_DECLARED: Final = "the subject's declaration"
 
 CONTAINED: Final = Rule(
     "contained", "No path resolves to a file outside the root.", "CWE-22", Severity.SECURITY
@@ -30,11 +29,11 @@ DECODES: Final = Rule(
 FINDS: Final = Rule(
     "finds",
     "A URL of a declared kind resolves to the path that it names.",
-    _DECLARED,
+    DECLARED,
     needs=("finds",),
 )
 REFUSES: Final = Rule(
-    "refuses", "A URL of a declared kind is rejected.", _DECLARED, needs=("refuses",)
+    "refuses", "A URL of a declared kind is rejected.", DECLARED, needs=("refuses",)
 )
 RANGES: Final = Rule(
     "ranges",

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _SPECIFICATION: Final = "the Redis serialization protocol specification"
 _REDIS_PY: Final = "the documentation of redis-py"
-_DECLARED: Final = "the subject's declaration"
 
 VALUES: Final = Rule(
     "values",
@@ -28,7 +27,7 @@ DISTINCT: Final = Rule(
 RETURNS: Final = Rule(
     "returns",
     "The sample of each type is returned in the declared classes.",
-    _DECLARED,
+    DECLARED,
     needs=("returns",),
 )
 NEGATIVE_LENGTHS: Final = Rule(
@@ -57,35 +56,35 @@ REJECTS: Final = Rule(
 FAILS_FAST: Final = Rule(
     "fails-fast",
     "A flaw that must give no value gives an error once its line has ended.",
-    _DECLARED,
+    DECLARED,
     Severity.LENIENCY,
     needs=("fails-fast",),
 )
 MAX_DEPTH: Final = Rule(
     "max-depth",
     "A frame that is nested too deeply gives no value.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("max-depth",),
 )
 MAX_ELEMENTS: Final = Rule(
     "max-elements",
     "An array that is too long is rejected at its header.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("max-elements",),
 )
 MAX_BULK_BYTES: Final = Rule(
     "max-bulk-bytes",
     "A bulk string that is too long is rejected at its header.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("max-bulk-bytes",),
 )
 LINEAR: Final = Rule(
     "linear",
     "Work and memory grow linearly with the bytes received.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("linear",),
 )

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule
 
 _CRONTAB: Final = "crontab(5)"
 _JOBS: Final = "crontab(5), and the interface of the target for other kinds of jobs"
-_DECLARED: Final = "the subject's declaration"
 
 ACCEPTS: Final = Rule("accepts", "A valid expression or call is not rejected.", _JOBS)
 NEXT_TIME: Final = Rule(
@@ -40,6 +39,6 @@ INACTIVE: Final = Rule(
 LATE_TICKS: Final = Rule(
     "late-ticks",
     "A late tick treats the missed runs by the declared policy.",
-    _DECLARED,
+    DECLARED,
     needs=("missed", "grace", "weekday-zero"),
 )

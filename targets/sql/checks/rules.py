@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _DIGESTS: Final = "the MySQL manual, Performance Schema Statement Digests and Sampling"
-_DECLARED: Final = "the subject's declaration"
 
 ANSWERS: Final = Rule(
     "answers",
@@ -34,7 +33,7 @@ KEEPS_TABLE: Final = Rule(
 BOUNDED: Final = Rule(
     "bounded",
     "A digest is at most the declared factor longer than its statement.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("growth",),
 )
@@ -75,7 +74,7 @@ KEEPS_NAMES: Final = Rule(
     needs=("keeps-names",),
 )
 OF_LISTS: Final = {
-    key: Rule(f"{key}-listed", sentence, _DECLARED, severity, needs=(key,))
+    key: Rule(f"{key}-listed", sentence, DECLARED, severity, needs=(key,))
     for key, sentence, severity in (
         ("hides", "A digest hides the listed kinds of literals.", Severity.SECURITY),
         ("hides-in", "A digest hides the literals in the listed places.", Severity.SECURITY),
@@ -90,24 +89,24 @@ OF_LISTS: Final = {
 ANY_TEXT: Final = Rule(
     "any-text",
     "Literals, comments and whitespace affect the digest of no text, however malformed.",
-    _DECLARED,
+    DECLARED,
     Severity.SECURITY,
     needs=("any-text",),
 )
 NEVER_GROWS: Final = Rule(
     "never-grows",
     "A digest is at most 16 characters longer than its statement.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("never-grows",),
 )
 IDEMPOTENT: Final = Rule(
-    "idempotent", "Normalizing a digest does not change it.", _DECLARED, needs=("idempotent",)
+    "idempotent", "Normalizing a digest does not change it.", DECLARED, needs=("idempotent",)
 )
 LINEAR: Final = Rule(
     "linear",
     "The time grows linearly with the statement.",
-    _DECLARED,
+    DECLARED,
     Severity.RESOURCES,
     needs=("linear",),
 )
