@@ -186,9 +186,11 @@ def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     assert "next: fuzz run mysql --save" in first
     assert "the contract of" not in project.run(0)
     project.edit()
-    for output in (project.gate(0), project.run(0)):
-        assert "differs    multi-statements = true" in output
-        assert "locks" not in output
+    of_gate = project.gate(1)
+    assert "a query whose second statement writes counts as a read" in of_gate
+    of_run = project.run(0)
+    assert "differs    multi-statements = true" in of_run
+    assert "locks" not in of_gate + of_run
 
 
 def test_a_crash_in_many_cases_leaves_a_feature_undecided(tmp_path):

@@ -115,7 +115,7 @@ def test_three_nodes_look_like_one_run(rig, tmp_path):
         files = [path for path in node.folder.rglob("*") if path.is_file()]
         assert "subject.py" in {path.name for path in files}
         assert not {"notes.txt", ".env"} & {path.name for path in files}
-        assert not any(SECRET.encode() in dask_rig.read_if_present(path) for path in files)
+        assert [path for path in files if SECRET.encode() in dask_rig.read_if_present(path)] == []
 
     for node, crash in zip(nodes, CRASHES, strict=True):
         hint(node, crash)

@@ -51,7 +51,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, claims, contracts, resource
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine
+from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.references import load
@@ -138,9 +138,9 @@ class _Version:
     def usual_work(self, name: str) -> int:
         """Return the function calls in a usual execution of a check, or 0 if they are unknown."""
         check = self._checks[name]
-        if isinstance(check, Machine):
+        if check.is_state_machine:
             return counted_work.of_machine(check, self._subject)
-        if not isinstance(check, Fuzz):
+        if check.engine != Fuzz.engine:
             return 0
         return counted_work.mean_of(self._sending(name, data) for data in self._mutations(name))
 
@@ -157,7 +157,7 @@ class _Version:
         stored = filter(None, (self._wide.of_stored(self._subject, data) for data in self._pool))
         keys += (key_of(WIDE, data) for data in (*self._wide.examples(self._subject), *stored))
         for name in self._setup.checks if self._setup.further else ():
-            if isinstance(self._checks[name], Fuzz):
+            if self._checks[name].engine == Fuzz.engine:
                 examples = load(loaded.subject.examples)(name) if loaded.subject.examples else ()
                 mutations = itertools.islice(self._mutations(name), self._setup.further)
                 keys += (key_of(name, data) for data in (*examples, *mutations))

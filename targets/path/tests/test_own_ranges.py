@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.path.checks import contain, serve
+from fuzzfarm.targets.path.checks import contain, rules, serve
 from fuzzfarm.targets.path.inputs import examples, site
 from fuzzfarm.targets.path.inputs.grammar import PATHS
 from fuzzfarm.targets.path.inputs.spellings import TYPES
@@ -62,8 +62,9 @@ def application(tmp_path, monkeypatch):
     ],
 )
 def test_a_wrong_range_is_found_on_a_file_of_the_project(application, old, new, message):
-    with pytest.raises(Violation, match=message):
+    with pytest.raises(Violation, match=message) as raised:
         serve.check(b"/", application(old, new))
+    assert raised.value.rule == rules.RANGES.name
 
 
 @pytest.mark.parametrize(

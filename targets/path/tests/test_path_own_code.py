@@ -93,7 +93,6 @@ def test_a_correct_resolver_passes(code, declarations):
     ("code", "declarations", "key"),
     [
         (by_prefix, "", LEAVES),
-        (decodes_after_checking, "", LEAVES),
         (joins_absolute, "", LEAVES),
         (by_spelling, "links=refuse", f"{LEAVES} through a symbolic link"),
         (by_spelling, "decodes", "serve: the name of a file gives another path"),
@@ -103,6 +102,12 @@ def test_a_correct_resolver_passes(code, declarations):
 )
 def test_a_broken_promise_is_found(code, declarations, key):
     assert list(failures("path", code, declarations, executions=1000)) == [key]
+
+
+@pytest.mark.integration
+def test_encoded_dots_lead_out_of_the_root_directly_and_after_a_link():
+    found = failures("path", decodes_after_checking, executions=1000)
+    assert list(found) == [LEAVES, f"{LEAVES} through a symbolic link"]
 
 
 @pytest.mark.integration

@@ -72,7 +72,8 @@ BROKEN = {
 
 
 def test_each_rule_has_a_wrong_resolver():
-    assert list(BROKEN) == own_code.rules_of("path")
+    # Only a server has ranges, so `test_own_ranges.py` breaks that rule.
+    assert list(BROKEN) == [rule for rule in own_code.rules_of("path") if rule != rules.RANGES]
 
 
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)
