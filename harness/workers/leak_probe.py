@@ -23,7 +23,7 @@ from fuzzfarm.harness.workers.leak_detection.resource_usage import Usage
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import input_sequences, resource
+from fuzzfarm.targets.toolkit import cpu_time, input_sequences, resource
 
 STEP_S: Final = 0.4
 """The CPU seconds of one step between two measurements.
@@ -37,6 +37,8 @@ leak."""
 MAX_STEPS: Final = 30
 """The number of steps within which any other growth must exhaust its resource to count as a
 leak."""
+VARIATION_S: Final = 2.0
+"""The CPU seconds for a changed input. No worker has executed it, so it may hang."""
 THREADS_END_S: Final = 3.0
 """The wall-clock seconds to wait for threads to finish by themselves."""
 NOISE: Final = Usage(threads=0, descriptors=0, memory=16 << 10)
@@ -73,8 +75,9 @@ class LeakProbe:
             self._base, limits.allocatable(loaded.check.memory_mib)
         )
         self._threads = self._base.threads
+        self._originals: set[bytes] = set()
         self._greedy: set[bytes] = set()
-        """The inputs that exhaust the memory at once, which is a crash of another kind."""
+        """The inputs that hang or exhaust the memory at once, which is a crash of another kind."""
 
     def run(self, data: bytes) -> Leak | None:
         """Repeat the inputs in `data`, and return the leak that they cause, or None if they cause
@@ -82,6 +85,7 @@ class LeakProbe:
         """
         inputs, expected = input_sequences.split(data), input_sequences.expected(data)
         assert expected is not None, "only repeated inputs are probed"
+        self._originals = set(inputs)
         resource.every = resource.NEVER
         Watchdog(
             self._loaded.check.timeout_s, self._count, LeakProbe.execute.__code__, lambda: None
@@ -111,7 +115,10 @@ class LeakProbe:
             return
         self._record(data)
         try:
-            self._loaded.run(bytes(bytearray(data)), self._loaded.adapter)
+            if data in self._originals:
+                self._run(data)
+            elif cpu_time.timed(self._run, data, VARIATION_S) > VARIATION_S / 2:
+                self._greedy.add(data)
         except FarmError:
             raise
         except MemoryError:
@@ -122,6 +129,9 @@ class LeakProbe:
             uncaught_errors.noted.clear()
         if data in self._greedy:  # the allocator may keep the address space, which is no leak
             self._rebase_memory()
+
+    def _run(self, data: bytes) -> None:
+        self._loaded.run(bytes(bytearray(data)), self._loaded.adapter)
 
     def _count(self) -> int:
         return self._executions

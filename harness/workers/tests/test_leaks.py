@@ -134,6 +134,26 @@ def test_bounded_caches_and_pools_are_no_leaks(tmp_path):
     assert (run.code, run.of("CrashFound"), len(run.of("JobStarted"))) == (0, [], 1)
 
 
+PROBE_OF_HANGING_VARIATIONS = """
+from types import SimpleNamespace
+from fuzzfarm.harness.workers.leak_probe import LeakProbe
+from fuzzfarm.targets.toolkit import input_sequences
+def check(data, subject):
+    while data != b"*/15 * * * *":
+        pass
+limits = SimpleNamespace(memory_mib=512, timeout_s=60)
+loaded = SimpleNamespace(check=limits, run=check, adapter=None)
+inputs = input_sequences.repeated([b"*/15 * * * *"], input_sequences.Expected("memory", 0.0))
+print(LeakProbe(loaded, lambda data: None).run(inputs))
+"""
+
+
+def test_a_probe_does_not_wait_for_a_changed_input_that_hangs():
+    command = [sys.executable, "-P", "-c", PROBE_OF_HANGING_VARIATIONS]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (0, "None\n"), done.stderr
+
+
 def test_an_input_that_takes_all_memory_at_once_is_no_leak(tmp_path):
     code = (
         "def check(data, subject):\n    if data == b'the seed': [bytes(999) for _ in range(10**9)]"
