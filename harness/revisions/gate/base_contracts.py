@@ -45,7 +45,7 @@ LEAST_SCALE: Final = 0.25
 JOBS_S: Final = deadlines.scaled(18.0)
 """The most CPU time for the jobs of a compared subject. Counted work usually ends them earlier."""
 PACKAGE_S: Final = deadlines.scaled(10.0)
-"""The same for a whole package, if the comparisons have run every changed statement."""
+"""The most CPU time for a whole package, if the comparisons have run every changed statement."""
 
 
 def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:

@@ -47,7 +47,7 @@ _VALUES: Final = st.sampled_from(VALUES)
 _SECONDS: Final = st.sampled_from(SECONDS)
 _TTL: Final = st.none() | _SECONDS
 _ANY_TTL: Final = st.none() | st.sampled_from((*SECONDS, *UNUSUAL_SECONDS))
-"""The same choices as those of `_TTL`, and further ones after them."""
+"""Any time to live. The usual values come first, so that stored choices keep their meaning."""
 _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
 _ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
