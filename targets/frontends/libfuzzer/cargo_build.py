@@ -22,7 +22,7 @@ from fuzzfarm.targets.frontends.libfuzzer.cargo_toolchain import (
 )
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.user_code import corpus_name, portable
-from fuzzfarm.targets.toolkit.binaries import builds
+from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.discovery.selection import Selected
@@ -174,14 +174,7 @@ def _build(plan: _Plan, only: Binary | None) -> dict[str, pathlib.Path]:
         return _with_cargo_fuzz(plan, only, shared)
     arguments = ("build", "--release", *shared, *(("--bin", only.name) if only else ("--bins",)))
     command = _command(plan, only, (*arguments, "--message-format=json-render-diagnostics"))
-    lines = builds.run(command, plan.home).splitlines()
-    # A procedural macro may print to the same stream.
-    messages = (json.loads(line) for line in lines if line.startswith('{"reason":'))
-    return {
-        message["target"]["name"]: pathlib.Path(message["executable"])
-        for message in messages
-        if message.get("executable")
-    }
+    return cargo_messages.executables(builds.run(command, plan.home))
 
 
 def _with_cargo_fuzz(

@@ -31,6 +31,7 @@ from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.user_code import corpus_name
+from fuzzfarm.targets.toolkit.binaries import cargo_messages
 
 FOLDER: Final = "builds"
 """The folder in the state directory with the logs and locks of builds."""
@@ -108,7 +109,7 @@ def log_of(build: Build, home: pathlib.Path) -> pathlib.Path:
 
 
 def run(build: Build, home: pathlib.Path) -> str:
-    """Run a build, and return its stdout if `has_result` is set, or else "".
+    """Run a build, and return its stdout if `has_result` is set, or else all its output.
 
     Raise MissingError if a program is missing, and BuildError if the build fails or times out.
     """
@@ -131,11 +132,11 @@ def run(build: Build, home: pathlib.Path) -> str:
         try:
             code = _execute(build, home, result if build.has_result else file, file)
         finally:
+            returned = _text(result if build.has_result else file)
             output = _masked(file)
         if code != 0:
             raise _failure(build, code, output.partition("\n")[2], log)
-        result.seek(0)
-        return result.read().decode(errors="replace")
+        return returned
 
 
 def first_error(output: str) -> str:
@@ -146,7 +147,8 @@ def first_error(output: str) -> str:
     >>> first_error("# rows\n./rows.go:7:2: undefined: x\nFAIL")
     './rows.go:7:2: undefined: x'
     """
-    lines = [line for line in map(str.strip, _COLOUR.sub("", output).splitlines()) if line]
+    text = _COLOUR.sub("", cargo_messages.as_text(output))
+    lines = [line for line in map(str.strip, text.splitlines()) if line]
     for line, following in zip(lines, [*lines[1:], ""], strict=False):
         if _ERROR.search(line):
             location = f" ({following[4:]})" if following.startswith("--> ") else ""
@@ -227,6 +229,11 @@ def _try_lock(file: IO[bytes]) -> bool:
     except OSError as error:  # a file system without locks must not prevent the build
         return not isinstance(error, BlockingIOError)
     return True
+
+
+def _text(file: IO[bytes]) -> str:
+    file.seek(0)
+    return file.read().decode(errors="replace")
 
 
 def _masked(file: IO[bytes]) -> str:

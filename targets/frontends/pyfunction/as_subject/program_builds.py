@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+import filecmp
+import os
 import pathlib
+import shutil
 from typing import Final
 
 from fuzzfarm.targets.discovery.selection import Selected
@@ -11,7 +14,7 @@ from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.targets.toolkit.binaries import builds
+from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
 from fuzzfarm.targets.toolkit.program import settings, wire
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
@@ -27,13 +30,29 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
         return selected
     folder = pathlib.Path(program.project)
     build = build_settings.in_shell(program.build, folder, {"FUZZ_PROJECT": str(folder)})
-    builds.run(build, home)
+    made = cargo_messages.executables(builds.run(build, home))
+    path = folder / program.file
+    if "/" in program.file and path.name in made:
+        _install(made[path.name], path)
     if "/" in program.file and not (folder / program.file).exists():
         raise builds.BuildError(
             f"{build.name} did not make {program.file}: correct `build` or `command`: see its log "
             f"{builds.log_of(build, home)}"
         )
     return selected
+
+
+def _install(made: pathlib.Path, path: pathlib.Path) -> None:
+    """Copy a program to the path in its command. Processes of the former one keep running."""
+    partial = path.with_name(f".{path.name}.{os.getpid()}")
+    try:
+        if path.is_file() and filecmp.cmp(made, path, shallow=False):
+            return
+        path.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(made, partial)
+        partial.replace(path)
+    except OSError as error:
+        raise builds.BuildError(f"{made} cannot be copied to {path}: {error.strerror}") from error
 
 
 def prepare_for_run(selected: Selected, home: pathlib.Path) -> Selected:
