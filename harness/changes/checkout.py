@@ -39,6 +39,11 @@ class Checkout(NamedTuple):
         """The project's root in the copy."""
         return self.counterpart(project_root()) or self.folder
 
+    @property
+    def scratch(self) -> pathlib.Path:
+        """The folder that takes the place of the state directory in the copy's builds."""
+        return self.folder.parent.with_name("scratch")
+
     def counterpart(self, path: str | pathlib.Path) -> pathlib.Path | None:
         """Return the path in the copy for one in the working tree, or None if it lies outside."""
         real = pathlib.Path(path).resolve()

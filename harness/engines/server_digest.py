@@ -69,6 +69,7 @@ def cluster_digest(entry: ClusterSettings) -> str:
     """Return a digest of a cluster's settings and of the programs that its nodes run."""
     # The project's path differs between checkouts of the same code.
     settings = {"settings": dataclasses.asdict(dataclasses.replace(entry, project=""))}
+    del settings["settings"]["build"]  # only its result counts
     return digest.__wrapped__(
         ServerSettings(
             entry.name,

@@ -429,16 +429,11 @@ def with_instrumented_builds(
 
 
 def _prepared(item: Selected, home: Home) -> Selected:
-    if item.program is not None:
-        from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
-
-        with progress.phase("building the program"):
-            return program_builds.prepare_for_run(item, home.root)
-    prepare = engine_of(item.check).prepare
-    if prepare is None:
+    if item.subject.described is None and engine_of(item.check).prepare is None:
         return item
-    with progress.phase("building the fuzz targets"):
-        return prepare(item, home.root)
+    from fuzzfarm.harness.jobs import builder  # built-in subjects start without its imports
+
+    return builder.prepare_for_run(item, home.root)
 
 
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:

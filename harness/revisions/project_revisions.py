@@ -17,6 +17,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
@@ -26,7 +27,7 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
-from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -34,6 +35,7 @@ from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.targets.toolkit.binaries import builds, elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.program import wire
 
 
 class NotBuildableError(FarmError):
@@ -53,10 +55,10 @@ class Builder:
     """The target's selection."""
     root: pathlib.Path
     """The project's root in the working tree."""
-    harness: tuple[pathlib.Path, ...]
+    harness: tuple[pathlib.Path, ...] = ()
     """The files and folders of the working tree that define the target."""
-    is_native: bool
-    is_suite: bool
+    is_native: bool = False
+    is_suite: bool = False
     command: str = ""
     """The shell command that runs in each revision before the target's own build, or ""."""
     folder: pathlib.Path = dataclasses.field(default_factory=pathlib.Path)
@@ -112,8 +114,7 @@ class Builder:
         if self.command:
             variables = {"FUZZ_PROJECT": str(self.root / self.folder)}
             (checkout / self.folder).mkdir(parents=True, exist_ok=True)
-            build = build_settings.in_shell(self.command, checkout / self.folder, variables)
-            builds.run(build, scratch)
+            builds.run(builds.in_shell(self.command, checkout / self.folder, variables), scratch)
         if self.is_suite:  # the failing test may be younger than the bug
             self._copy_harness(checkout)
         try:
@@ -121,15 +122,13 @@ class Builder:
         except FarmError:
             self._copy_harness(checkout)
             selected = self._selected()
-        if self.command and CommonSettings.of_subject(selected.subject).build_command:
-            # `command` has replaced the revision's own.
-            selected = build_settings.with_settings(selected, build="")
-        if selected.program is not None:
-            if self.command:
-                return selected
-            return program_builds.prepare(selected, scratch)
-        prepare = engine_of(selected.check).prepare
-        return prepare(selected, scratch) if prepare else selected
+        return self.prepared(selected, scratch)
+
+    def prepared(self, selected: Selected, scratch: pathlib.Path) -> Selected:
+        """Build a selection of the revision in the block of `entered`, or raise FarmError."""
+        if self.command:  # it has replaced the revision's own
+            return builder.prepare(selected, scratch, lambda _build, _home: None)
+        return builder.prepare(selected, scratch)
 
     def _selected(self) -> Selected:
         selected, *others = select([self.name], discover(self.targets_from))
@@ -173,11 +172,11 @@ def runs_in_project(selected: Selected) -> bool:
     subject = selected.subject
     is_application = bool(subject.argument) and not (subject.package or subject.described)
     is_address = subject.argument == server_subjects.ADDRESS
-    is_native = engine_of(selected.check).prepare is not None
+    is_native = builder.is_compiled_by_engine(selected)
     return is_native or bool(selected.command) or (is_application and not is_address)
 
 
-def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -> Builder:
+def builder_of(home: Home, crash: Crash, selected: Selected, command: str | None) -> Builder:
     """Return the builder for a crash. `command` is the value of `--build`.
 
     Raise NotBuildableError if the target lies outside the project, or if nothing can build it.
@@ -207,17 +206,15 @@ def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -
         )
     if command:
         return dataclasses.replace(plain, command=command)
-    if selected.program is not None and selected.program.build:
-        if f"{root}/" in selected.program.build:  # it would build the working tree
+    if selected.command and (own := builder.own_build(selected)):
+        if f"{root}/" in own.command:  # it would build the working tree
             raise NotBuildableError(
                 f"the build of {name} names {root}, which is the same for every revision",
                 "write that path as a relative one in pyproject.toml",
             )
         return plain  # each revision has its own command
     if word := _built_program_in(selected.command, root):
-        advice = "give the command with --build, as in --build 'make'"
-        if selected.program:
-            advice = "add `build` to its entry in pyproject.toml"
+        advice = "add `build` to its entry in pyproject.toml, or give the command with --build"
         raise NotBuildableError(f"{word} has to be built for each revision", advice)
     if settings.binary and not settings.build:
         raise NotBuildableError(
@@ -255,10 +252,17 @@ def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
             settings_file, _ = project
             defining.append(settings_file)
         if selected.program:
-            defining += program_builds.glue_files()
+            defining += _glue_files()
         return defining
     if name_of := engine_of(selected.check).inputs.test_name:
         test = name_of(input_sequences.split(crash.data)[-1]) or ""
         return [project_root() / test.partition("::")[0]] if test else []
     described = selected.subject.described
     return front_ends.named(selected.found.name).harness_files(described) if described else []
+
+
+def _glue_files() -> list[pathlib.Path]:
+    """Return the project's files that speak the protocol. A revision before them can get a copy."""
+    root = project_root()
+    search = ("grep", "--untracked", "-lzI", "-e", wire.REQUESTS)
+    return [root / name for name in git.output_or_empty(root, *search).split("\0") if name]

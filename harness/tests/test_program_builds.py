@@ -4,10 +4,10 @@ import subprocess
 
 import pytest
 
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
 from fuzzfarm.targets.toolkit.binaries import builds
 
 pytestmark = pytest.mark.integration
@@ -30,7 +30,7 @@ def project(tmp_path, monkeypatch):
 def build(project, body, message_format="json-render-diagnostics"):
     (project / "pyproject.toml").write_text(ENTRY.format(message_format))
     (project / "src/main.rs").write_text(f"fn main() {{ {body} }}\n")
-    program_builds.prepare(select(["sql:total"], discover())[0], project.parent / "home")
+    builder.prepare(select(["sql:total"], discover())[0], project.parent / "home")
     return project / "bin/keel"
 
 
@@ -43,7 +43,7 @@ def test_the_program_is_copied_from_any_target_folder_if_it_differs(project, mon
     program = build(project, 'print!("two")')
     assert subprocess.check_output(program) == b"two"
     inode = program.stat().st_ino
-    program_builds.prepare(select(["sql:total"], discover())[0], project.parent / "home")
+    builder.prepare(select(["sql:total"], discover())[0], project.parent / "home")
     assert program.stat().st_ino == inode
 
 

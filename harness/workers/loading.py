@@ -258,6 +258,8 @@ def _instrumenting_on_demand(loaded: Loaded, hooks: Hooks) -> Loaded:
 
 def _adapter(subject: Subject, argument: str, where: str) -> Any:
     """Call the subject's adapter and return its result. Raise FarmError if it fails."""
+    if failure := CommonSettings.of_subject(subject).build_failure:
+        raise MissingError(failure)
     make = cast("Callable[..., Any]", load(subject.adapter, where))
     given = argument if subject.described is None else subject.described.settings
 

@@ -7,7 +7,8 @@ import difflib
 import fnmatch
 import pathlib
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any
 
 from fuzzfarm.targets.discovery import (
     attached_servers,
@@ -60,9 +61,13 @@ class Selected:
         """The command that starts the user's server, node or program, and empty for any other."""
         if self.program is not None:
             return self.program.command
+        return tuple(self.entry.get("command", ()))
+
+    @property
+    def entry(self) -> Mapping[str, Any]:
+        """The settings of the user's server or cluster, and empty for any other subject."""
         settings = self.subject.described.settings if self.subject.described else {}
-        entry = settings.get(server_subjects.SUBJECT) or settings.get(cluster_tables.NAME) or {}
-        return tuple(entry.get("command", ()))
+        return settings.get(server_subjects.SUBJECT) or settings.get(cluster_tables.NAME) or {}
 
     @property
     def corpus(self) -> str:
@@ -75,6 +80,14 @@ class Selected:
         """The selection that matches exactly this job, such as `resp:parse@redis-py==8.1.0`."""
         pin = f"=={self.version}" if self.version else ""
         return f"{self.found.name}:{self.check_name}@{self.subject_name}{pin}"
+
+    def with_settings(self, **settings: object) -> Selected:
+        """Return a selection of the user's code with further settings."""
+        described = self.subject.described
+        assert described is not None, "only a described subject has settings"
+        described = dataclasses.replace(described, settings={**described.settings, **settings})
+        subject = dataclasses.replace(self.subject, described=described)
+        return dataclasses.replace(self, subject=subject)
 
 
 def select(texts: Iterable[str], registry: Registry, *, suites: bool = False) -> list[Selected]:

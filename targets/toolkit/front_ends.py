@@ -73,6 +73,8 @@ class CommonSettings(Settings):
     build_command: str = ""
     """The user's shell command, which runs in `build_folder`."""
     build_folder: str = ""
+    build_failure: str = ""
+    """The reason why this run has no program, server or cluster of the current source."""
     sources: Sequence[str] = ()
     """All source files and folders of the binary, if the user has listed them."""
     compiled: Sequence[str] = ()

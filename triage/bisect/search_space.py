@@ -101,7 +101,7 @@ def of_crash(
     """Return the versions to search. Code without releases needs no `--git`."""
     selected, _ = _selected(crash, registry)
     if project_revisions.runs_in_project(selected):
-        builder = project_revisions.builder(home, crash, selected, source.build)
+        builder = project_revisions.builder_of(home, crash, selected, source.build)
         return _of_project(builder, crash, source.git or builder.root, given)
     if source.build is not None:
         raise FarmError("--build applies only to native targets and servers: omit it")

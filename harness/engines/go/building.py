@@ -43,9 +43,7 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
         _latest[key] = (set(), _build(*key))
     receivers, built = _latest[key]
     receivers.add(selected.name)
-    described = dataclasses.replace(described, settings={**described.settings, **built})
-    subject = dataclasses.replace(selected.subject, described=described)
-    return dataclasses.replace(selected, subject=subject)
+    return selected.with_settings(**built)
 
 
 def for_coverage(package: pathlib.Path, home: pathlib.Path, module: str) -> dict[str, Any]:

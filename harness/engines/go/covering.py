@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.harness.engines.go import building
 from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits, Hits
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.interface import CoverageTask
@@ -33,7 +32,7 @@ def cover(task: CoverageTask) -> Hits:
     settings = GoSettings.of(described.settings)
     package, root = pathlib.Path(settings.folder), pathlib.Path(settings.module)
     built = _built(package, task.home, described.project, task.shared)
-    answer = task.run(with_settings(task.selected, **built), [_RUN])
+    answer = task.run(task.selected.with_settings(**built), [_RUN])
     profiles = (it.read_text(encoding="utf-8") for it in task.scratch.glob("*.profile"))
     lost = answer["lost"]
     notes = [f"Go wrote no profile for {lost} of the failing inputs, so their paths are missing"]

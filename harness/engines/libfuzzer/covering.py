@@ -20,7 +20,6 @@ from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.coverage_run import REGIONS, CoveredBinary
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import LlvmTools, ToolError
 from fuzzfarm.targets.frontends.libfuzzer import cargo_build, coverage_build
-from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, project_root
@@ -55,7 +54,7 @@ def cover(task: CoverageTask) -> Hits:
     record, plan = task.selected.subject.described.settings, _plan(task)
     settings = BinarySettings.of(record)
     library = settings.preload and compiling.library(task.home, "counters")
-    selected = with_settings(task.selected, binary=plan.binary)
+    selected = task.selected.with_settings(binary=plan.binary)
     answer = task.run(selected, [coverage_run.__name__, str(library.absolute()) if library else ""])
     modules = coverage_run.modules_of(Binary({**record, "binary": plan.binary}, selected.check))
     files, notes = _exact(plan, modules, task.scratch), []

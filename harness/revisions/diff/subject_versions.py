@@ -13,14 +13,14 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
 from fuzzfarm.harness.revisions.diff.subject_search import Search
+from fuzzfarm.harness.revisions.project_revisions import Builder
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, source_of
 from fuzzfarm.targets.discovery import default_subjects
-from fuzzfarm.targets.frontends.pyfunction.as_subject import program_builds
 from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
@@ -82,9 +82,11 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
     if any(f"{today}/" in text for text in (entry.program.build, *entry.program.command)):
         raise FarmError(f"{name} names the working tree")
     on_base = from_folders(job, name, ())
-    selected = program_builds.with_program(on_base.selected, entry.program)
-    with revision_builds.entered(today, folder):
-        built = program_builds.prepare(selected, checkout.folder.parents[1])
+    selected = on_base.selected.with_settings(program=entry.program.to_record(), build_failure="")
+    assert job.home is not None, "a job that is compared has a state directory"
+    builder = Builder(Home(job.home), selected.name, today)
+    with builder.entered(folder, checkout.scratch):
+        built = builder.prepared(selected, checkout.scratch)
     return dataclasses.replace(on_base, selected=built)
 
 

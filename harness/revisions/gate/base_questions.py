@@ -93,7 +93,7 @@ def _ways(
     # The job has the binary of the working tree in its settings.
     unbuilt, *_ = select([job.selected.name], discover())
     try:
-        today = project_revisions.builder(home, crash, unbuilt, None)
+        today = project_revisions.builder_of(home, crash, unbuilt, None)
     except NotBuildableError as error:
         raise FarmError(f"the base cannot be built: {error.cause}") from None
     if f"{tree.top}/" in today.command:  # it would build, or even overwrite, the working tree

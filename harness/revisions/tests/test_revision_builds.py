@@ -11,7 +11,6 @@ from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import PATIENCE_S, finish, pause
-from fuzzfarm.targets.frontends.libfuzzer.build_settings import in_shell
 from fuzzfarm.targets.toolkit.binaries import builds
 
 
@@ -30,7 +29,7 @@ def tree(tmp_path):
 def build(tree, command):
     checkout, scratch = tree.with_name("base"), tree.with_name("scratch")
     with revision_builds.entered(tree, checkout):
-        builds.run(in_shell(command, checkout, {}), scratch)
+        builds.run(builds.in_shell(command, checkout, {}), scratch)
     return checkout
 
 

@@ -29,6 +29,8 @@ class ClusterSettings:
     nodes: int = 3
     command: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line of a node."""
+    build: str = ""
+    """The shell command that builds the programs of the nodes."""
     sidecar: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line of a second process on each node, which shares the node's faults."""
     arguments: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)

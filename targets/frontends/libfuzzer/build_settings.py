@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import os
 import pathlib
-from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
@@ -82,40 +80,14 @@ def settings_of(binary: pathlib.Path) -> dict[str, Any]:
 
 
 def prepare(selected: Selected, home: pathlib.Path) -> Selected:
-    """Run the build command of a binary, once for all its binaries.
-
-    Raise FarmError if the command fails or does not make the binary.
-    """
+    """Raise BuildError if the build command, which has run, has not made the binary."""
     assert selected.subject.described is not None, "a binary is described"
     settings = BinarySettings.of(selected.subject.described.settings)
     command, binary = settings.build_command, pathlib.Path(settings.binary)
-    log = _built(command, pathlib.Path(settings.build_folder), home)
     if not binary.is_file():
+        log = builds.log_of(builds.in_shell(command, pathlib.Path(settings.build_folder), {}), home)
         raise builds.BuildError(
             f"`{command}` did not make {portable(binary)}: correct the command or the path in "
             f"[[{TABLE}]], or see the log {log}"
         )
     return selected
-
-
-def in_shell(command: str, folder: pathlib.Path, variables: Mapping[str, str]) -> builds.Build:
-    """Return the build for a shell command, which stops at the first failing line."""
-    first, *others = command.strip().splitlines()
-    name = f"`{first[:60]}{'…' if others or first[60:] else ''}`"
-    return builds.Build(name, ("sh", "-ec", command), folder, variables)
-
-
-def with_settings(selected: Selected, **settings: object) -> Selected:
-    """Return a selection of the user's code with further settings."""
-    described = selected.subject.described
-    assert described is not None, "only a described subject has settings"
-    described = dataclasses.replace(described, settings={**described.settings, **settings})
-    subject = dataclasses.replace(selected.subject, described=described)
-    return dataclasses.replace(selected, subject=subject)
-
-
-@functools.cache
-def _built(command: str, folder: pathlib.Path, home: pathlib.Path) -> pathlib.Path:
-    build = in_shell(command, folder, {"FUZZ_PROJECT": str(folder)})
-    builds.run(build, home)
-    return builds.log_of(build, home)

@@ -12,7 +12,6 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.frontends.libfuzzer import cargo_folders, cargo_toolchain, content
-from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
 from fuzzfarm.targets.frontends.libfuzzer.cargo_toolchain import (
     ENCODED,
@@ -76,7 +75,7 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
             f"{portable(folder.path / MANIFEST)} {content.USES_LIBAFL}: replace the dependency "
             'libafl_libfuzzer with `libfuzzer-sys = "0.4"`'
         )
-    return with_settings(selected, binary=str(path), environment=_OPTIONS, compiled=_sources(path))
+    return selected.with_settings(binary=str(path), environment=_OPTIONS, compiled=_sources(path))
 
 
 def toolchain_of(selected: Selected, home: pathlib.Path) -> Toolchain:

@@ -9,7 +9,6 @@ import pathlib
 import shutil
 from typing import Final
 
-from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.foreign_folders import Foreign, is_cache, is_foreign
@@ -65,9 +64,7 @@ def _built(
     edits = " ".join((os.environ.get(_OVERRIDE, "#"), *(f"+{it}" for it in FLAGS)))
     variables = {_OVERRIDE: edits, "FUZZ_PROJECT": str(copy.folder), "CCACHE_DISABLE": "1"}
     # The build may run programs that it has compiled.
-    build = build_settings.in_shell(
-        command, copy.folder, variables | {"LLVM_PROFILE_FILE": os.devnull}
-    )
+    build = builds.in_shell(command, copy.folder, variables | {"LLVM_PROFILE_FILE": os.devnull})
     try:
         _copy_sources(copy, home)
         builds.run(dataclasses.replace(build, name="the copy for coverage"), home)

@@ -1,4 +1,4 @@
-"""Runs the commands that build native fuzz targets, and explains a failed build in one line.
+"""Runs the commands that build the code under test, and explains a failed build in one line.
 
 A build is the user's own command, so it runs outside the sandbox, as it would in a shell. Only
 the build of another revision has a `WRAPPER`, which protects the working tree.
@@ -69,7 +69,7 @@ _deadline_s: contextvars.ContextVar[float] = contextvars.ContextVar("deadline_s"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Build:
-    """One command that builds fuzz targets."""
+    """One command that builds code under test."""
 
     name: str
     """The name of the code in messages, such as `fuzz/`."""
@@ -83,6 +83,13 @@ class Build:
     timeout_s: float = _SCALED_TIMEOUT_S
     has_result: bool = False
     """Whether stdout is a result for the caller, and not part of the log."""
+
+
+def in_shell(command: str, folder: pathlib.Path, variables: Mapping[str, str]) -> Build:
+    """Return the build for a shell command, which stops at the first failing line."""
+    first, *others = command.strip().splitlines()
+    name = f"`{first[:60]}{'…' if others or first[60:] else ''}`"
+    return Build(name, ("sh", "-ec", command), folder, variables)
 
 
 def require_program(name: str, purpose: str, install: str) -> str:

@@ -7,7 +7,6 @@ import os
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit.program import known_stacks, languages, outcomes, wire
 from fuzzfarm.targets.toolkit.program.connection import Connection
@@ -233,8 +232,6 @@ class Program:
             raise ProgramError(str(self.mistake))
         connection = self._connection
         if connection is None or connection.owner != os.getpid():
-            if self.settings.build_failure:
-                raise MissingError(self.settings.build_failure)
             connection = self._connection = Connection(self.settings)
         if not connection.pid:
             connection.start(is_brief=self._stacks.wants_brief_reports)

@@ -37,8 +37,6 @@ class ProgramSettings:
     memory_mib: int = 1024
     call_seconds: float = 2.0
     """The time after which a call with short arguments counts as a hang."""
-    build_failure: str = ""
-    """The reason why this run has no program of the current source."""
 
     @property
     def subject(self) -> str:
@@ -77,9 +75,7 @@ def read(table: Mapping[str, Any], folder: pathlib.Path, where: str) -> ProgramS
     'program:sql_digest'
     """
     own = {key: value for key, value in table.items() if is_key(key)}
-    found = settings_tables.read(
-        ProgramSettings, own, where, dashes=True, project=str(folder), build_failure=""
-    )
+    found = settings_tables.read(ProgramSettings, own, where, dashes=True, project=str(folder))
     if not found.command:
         raise FarmError(f'{where}: command is empty: write command = ["target/debug/fuzz"]')
     if not (found.memory_mib > 0 and found.call_seconds > 0):

@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.process import free_port
 
 _RESERVED: Final = ("backend", "primary", "replica")
-_OF_PROCESS: Final = ("command", "address", "app", "ports", "port", "backend", "setup")
+_OF_PROCESS: Final = ("command", "build", "address", "app", "ports", "port", "backend", "setup")
 """The keys that cannot differ between the ports of one server."""
 _IDLE: Final = "fuzzfarm"
 

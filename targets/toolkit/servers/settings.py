@@ -35,6 +35,8 @@ class ServerSettings:
 
     command: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line that starts the server, with placeholders such as `{port}` and `{dir}`."""
+    build: str = ""
+    """The shell command that builds the server."""
     ports: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """The target or the settings of each port, by the name in its placeholder `{NAME_port}`."""
     port: str = ""

@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.engines.libfuzzer import engine
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.revisions.affected import choose
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.reports.nightly import jobs
@@ -58,7 +58,7 @@ def test_a_failed_build_is_one_line_with_its_log(farm, command, kind, message):
     edit(farm.project / "pyproject.toml", COMMAND, command)
     (selected,) = select(selections_of("out/parse"), discover())
     with pytest.raises(kind, match=message) as raised:
-        build_settings.prepare(selected, farm.home)
+        builder.prepare(selected, farm.home)
     assert "\n" not in str(raised.value)
     assert pathlib.Path(str(raised.value).split()[-1]).read_text().startswith("$ sh")
 
@@ -70,7 +70,7 @@ def test_the_first_build_provides_seeds_dictionary_and_options(farm):
     more = "cp parse.options out && touch out/parse.dict && mkdir out/parse_seed_corpus"
     edit(farm.project / "pyproject.toml", COMMAND, f"{COMMAND} && {more}")
     (selected,) = select(selections_of("out/parse"), discover())
-    built = engine.prepare(selected, farm.home)
+    built = builder.prepare(selected, farm.home)
     settings = built.subject.described.settings
     assert built.check.timeout_s == 7
     assert built.subject.inputs.dictionary == str(farm.project / "out/parse.dict")
@@ -200,7 +200,7 @@ def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     commit(farm.project, "Begin")
     edit(farm.project / "src/parse.c", FIX, BUG)
     bad = commit(farm.project, "Add the bug")
-    builds.run(build_settings.in_shell(COMMAND, farm.project, {}), farm.home)
+    builds.run(builds.in_shell(COMMAND, farm.project, {}), farm.home)
     farm.fuzz("run", "out/parse", *FUZZ)
     (crash,) = farm.crashes
     assert "give the command with --build" in farm.triage("bisect", crash).line

@@ -1,0 +1,132 @@
+"""The one builder for programs, servers, clusters and native fuzz targets.
+
+It builds the version that a selection describes. `revisions.project_revisions` calls it for the
+checkout of another revision.
+"""
+
+from __future__ import annotations
+
+import filecmp
+import functools
+import os
+import pathlib
+import shutil
+from collections.abc import Callable
+from typing import NamedTuple
+
+from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+
+
+class OwnBuild(NamedTuple):
+    """A shell command from the project's settings that builds a subject."""
+
+    command: str
+    folder: pathlib.Path
+    file: str = ""
+    """The path of the program that must exist afterwards, relative to `folder`, or ""."""
+
+    @property
+    def in_shell(self) -> builds.Build:
+        """The build that runs the command."""
+        return builds.in_shell(self.command, self.folder, {"FUZZ_PROJECT": str(self.folder)})
+
+
+Make = Callable[[OwnBuild, pathlib.Path], None]
+"""A function that gets the results of a command into its folder, given a state directory."""
+
+
+def own_build(selected: Selected) -> OwnBuild | None:
+    """Return the command that the project's settings have for building a subject, if any."""
+    if program := selected.program:
+        command, folder, file = program.build, program.project, program.file
+    elif selected.command:
+        command, folder = selected.entry.get("build", "").strip(), selected.entry["project"]
+        file = selected.command[0].removeprefix("{project}/")
+    else:
+        settings = CommonSettings.of_subject(selected.subject)
+        command, folder, file = settings.build_command, settings.build_folder, ""
+    if not command:
+        return None
+    is_path = "/" in file and "{" not in file
+    return OwnBuild(command, pathlib.Path(folder), file if is_path else "")
+
+
+def run(build: OwnBuild, home: pathlib.Path) -> None:
+    """Run a command. Raise FarmError if it fails, or does not make its program."""
+    _put_in_place(build, builds.run(build.in_shell, home), home)
+
+
+def prepare(selected: Selected, home: pathlib.Path, make: Make = run) -> Selected:
+    """Build a subject, and return its selection as a job needs it. Raise FarmError on failure."""
+    if build := own_build(selected):
+        make(build, home)
+    finish = engine_of(selected.check).prepare
+    return finish(selected, home) if finish else selected
+
+
+def prepare_for_run(selected: Selected, home: pathlib.Path) -> Selected:
+    """Build a subject of the working tree, with one run of each command for all jobs.
+
+    The jobs of a program, a server or a cluster whose build has failed end as not tested.
+    """
+    if not is_compiled_by_engine(selected) and own_build(selected) is None:
+        return selected
+    try:
+        with progress.phase("building the code under test"):
+            return prepare(selected, home, _run_once)
+    except FarmError as error:
+        if not selected.command:
+            raise
+        return selected.with_settings(build_failure=str(error))
+
+
+def is_compiled_by_engine(selected: Selected) -> bool:
+    """Return whether a subject is a native fuzz target, for which its engine has a build step."""
+    return engine_of(selected.check).prepare is not None
+
+
+def _run_once(build: OwnBuild, home: pathlib.Path) -> None:
+    outcome = _outcome(build._replace(file=""), home)
+    if isinstance(outcome, FarmError):
+        raise outcome
+    _put_in_place(build, outcome, home)
+
+
+@functools.cache
+def _outcome(build: OwnBuild, home: pathlib.Path) -> str | FarmError:
+    try:
+        return builds.run(build.in_shell, home)
+    except FarmError as error:
+        return error
+
+
+def _put_in_place(build: OwnBuild, output: str, home: pathlib.Path) -> None:
+    """Take the program from where Cargo's messages name it. Raise BuildError if there is none."""
+    if not build.file:
+        return
+    path = build.folder / build.file
+    if made := cargo_messages.executables(output).get(path.name):
+        _install(made, path)
+    if not path.exists():
+        raise builds.BuildError(
+            f"{build.in_shell.name} did not make {build.file}: correct `build` or `command`: see "
+            f"its log {builds.log_of(build.in_shell, home)}"
+        )
+
+
+def _install(made: pathlib.Path, path: pathlib.Path) -> None:
+    """Copy a program to the path in its command. Processes of the former one keep running."""
+    partial = path.with_name(f".{path.name}.{os.getpid()}")
+    try:
+        if path.is_file() and filecmp.cmp(made, path, shallow=False):
+            return
+        path.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(made, partial)
+        partial.replace(path)
+    except OSError as error:
+        raise builds.BuildError(f"{made} cannot be copied to {path}: {error.strerror}") from error
