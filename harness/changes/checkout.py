@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import hashlib
 import importlib.machinery
 import importlib.util
 import os
@@ -64,7 +65,9 @@ class Checkout(NamedTuple):
 @functools.cache
 def checkout_of(changes: Changes) -> Checkout:
     """Return a copy that lasts as long as this process. Raise FarmError if Git cannot make one."""
-    folder = own_folder("fuzzfarm-base-") / "base" / changes.root.name
+    # Go's cache and the programs that are kept for a commit are valid only for the same path.
+    suffix = hashlib.sha256(bytes(changes.root) + changes.commit.encode()).hexdigest()[:8]
+    folder = own_folder("fuzzfarm-base-", suffix=suffix) / "base" / changes.root.name
     try:
         _export(changes.root, changes.commit, changes.files, folder)
     except git.GitError as error:

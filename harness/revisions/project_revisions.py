@@ -19,8 +19,9 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.revisions import revision_builds
+from fuzzfarm.harness.revisions import cargo_outputs, revision_builds
 from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
+from fuzzfarm.harness.revisions.kept_builds import KeptBuilds
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
@@ -65,6 +66,10 @@ class Builder:
     """The command's working directory, relative to the root."""
     targets_from: pathlib.Path | None = None
     """The project whose own targets are loaded, or None for those of the revision."""
+    base: str = ""
+    """The commit if the revision is the base of a change, whose builds are kept, and else ""."""
+    todays_build: builder.OwnBuild | None = None
+    """The working tree's `build`, for a revision whose entry does not have one yet."""
 
     def look(
         self,
@@ -98,10 +103,12 @@ class Builder:
         """Make the builds and the child processes of this block use a revision's code."""
         if not any((checkout / name).exists() for name in ROOT_MARKERS):
             (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
-        variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
+        variables = cargo_outputs.variables(*self._tops(checkout))
+        if self._has_one_target_folder:
+            variables["CARGO_TARGET_DIR"] = str(scratch / "target")
         if not self.is_native:
             paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
-            variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
+            variables["PYTHONPATH"] = os.pathsep.join(filter(None, paths))
         with (
             revision_builds.entered(self.root, checkout),
             contextlib.chdir(checkout),
@@ -114,6 +121,7 @@ class Builder:
         if self.command:
             variables = {"FUZZ_PROJECT": str(self.root / self.folder)}
             (checkout / self.folder).mkdir(parents=True, exist_ok=True)
+            self._lend_dependencies(checkout)
             builds.run(builds.in_shell(self.command, checkout / self.folder, variables), scratch)
         if self.is_suite:  # the failing test may be younger than the bug
             self._copy_harness(checkout)
@@ -121,14 +129,41 @@ class Builder:
             selected = self._selected()
         except FarmError:
             self._copy_harness(checkout)
+            KeptBuilds.start_again(scratch)
             selected = self._selected()
-        return self.prepared(selected, scratch)
+        return self.prepared(selected, checkout, scratch)
 
-    def prepared(self, selected: Selected, scratch: pathlib.Path) -> Selected:
+    def prepared(
+        self, selected: Selected, checkout: pathlib.Path, scratch: pathlib.Path
+    ) -> Selected:
         """Build a selection of the revision in the block of `entered`, or raise FarmError."""
+        make: builder.Make = builder.run
+        named = _paths_in(selected.command, self.root)
         if self.command:  # it has replaced the revision's own
-            return builder.prepare(selected, scratch, lambda _build, _home: None)
-        return builder.prepare(selected, scratch)
+            make = _skip
+        elif self.base and (named or not selected.command):
+            # A command that names no file may run a result elsewhere, such as a container image.
+            make = KeptBuilds(self.home, self.base, self._tops(checkout)[1]).make
+        if self.is_native or selected.command:
+            self._lend_dependencies(checkout)
+        lacks_files = not named <= _paths_in(selected.command, checkout)
+        if self.todays_build and lacks_files and not builder.own_build(selected):
+            make(self.todays_build._replace(folder=checkout), scratch)
+        return builder.prepare(selected, scratch, make)
+
+    @property
+    def _has_one_target_folder(self) -> bool:
+        """Whether all revisions of a search use the same, as old ones need other dependencies."""
+        return self.is_native and not self.base
+
+    def _tops(self, checkout: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
+        """Return the top folders of the working tree and of a revision, around the project."""
+        pairs = zip((self.root, *self.root.parents), (checkout, *checkout.parents), strict=False)
+        return next((pair for pair in pairs if (pair[1] / ".git").exists()), (self.root, checkout))
+
+    def _lend_dependencies(self, checkout: pathlib.Path) -> None:
+        if not self._has_one_target_folder:
+            cargo_outputs.lend(*self._tops(checkout))
 
     def _selected(self) -> Selected:
         selected, *others = select([self.name], discover(self.targets_from))
@@ -212,7 +247,7 @@ def builder_of(home: Home, crash: Crash, selected: Selected, command: str | None
                 f"the build of {name} names {root}, which is the same for every revision",
                 "write that path as a relative one in pyproject.toml",
             )
-        return plain  # each revision has its own command
+        return dataclasses.replace(plain, todays_build=own)  # each revision has its own command
     if word := _built_program_in(selected.command, root):
         advice = "add `build` to its entry in pyproject.toml, or give the command with --build"
         raise NotBuildableError(f"{word} has to be built for each revision", advice)
@@ -225,6 +260,17 @@ def builder_of(home: Home, crash: Crash, selected: Selected, command: str | None
     folder = pathlib.Path(settings.build_folder or root)
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
     return dataclasses.replace(plain, command=settings.build_command, folder=below)
+
+
+def _skip(_build: builder.OwnBuild, _home: pathlib.Path) -> None:
+    """Leave a build command out."""
+
+
+def _paths_in(command: Sequence[str], folder: pathlib.Path) -> set[str]:
+    """Return the words of a command that name a file in a project's folder."""
+    words = (word.removeprefix("{project}/") for word in command)
+    relative = (word for word in words if not word.startswith("/"))
+    return {word for word in relative if os.path.isfile(folder / word)}  # noqa: PTH113 - never raises
 
 
 def _fixed_path_in(command: Sequence[str], root: pathlib.Path) -> str:

@@ -17,6 +17,7 @@ import sys
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of, with_short_names
 from fuzzfarm.targets.discovery.patterns import is_code, parse
@@ -199,7 +200,7 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[NightlyJ
         fuzzed = [item for item in items if not item.check.needs_full_name]
         if fuzzed:
             selection = text.replace(pattern.target, target, 1)
-            builds = any(item.program and item.program.build for item in fuzzed)
+            builds = any(map(builder.own_build, fuzzed))
             yield NightlyJob(
                 _named(selection), (selection,), minutes, _needs(fuzzed), builds=builds
             )

@@ -38,16 +38,17 @@ _EARLIER: Final = re.compile(
 """The pattern for the folders of earlier releases, whose lock files are empty."""
 
 
-def own_folder(prefix: str, *, in_memory: bool = False) -> pathlib.Path:
+def own_folder(prefix: str, *, in_memory: bool = False, suffix: str = "") -> pathlib.Path:
     """Return a new temporary folder, named `prefix` and eight characters.
 
     It is removed when this process ends. After a kill, it is removed by the next process that asks
     for a folder with this prefix, or by `sweep`. Raise MissingError when no folder can be made.
-    With `in_memory`, the folder is in `MEMORY` if that has room.
+    With `in_memory`, the folder is in `MEMORY` if that has room. A `suffix` replaces the random
+    characters, unless another process has the folder of that name.
     """
     try:
         uses_memory = in_memory and _has_memory()
-        folder, _ = _make(prefix, MEMORY if uses_memory else None)
+        folder, _ = _make(prefix, MEMORY if uses_memory else None, suffix)
     except OSError as error:
         raise MissingError(
             f"cannot create a temporary folder: {error.strerror}; set TMPDIR to a writable folder"
@@ -113,15 +114,24 @@ def remove(folder: pathlib.Path) -> bool:
     return any(remove_tree(folder, last=LOCK) for _ in range(3))
 
 
-def _make(prefix: str, parent: pathlib.Path | None) -> tuple[pathlib.Path, int]:
+def _make(prefix: str, parent: pathlib.Path | None, suffix: str = "") -> tuple[pathlib.Path, int]:
     """Return a new folder and the descriptor that holds its lock."""
     sweep(prefix, parent)
-    folder = pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=parent)).resolve()
+    folder = _new_folder(prefix, parent, suffix).resolve()
     try:
         return folder, claim(folder)
     except BaseException:
         remove_tree(folder)
         raise
+
+
+def _new_folder(prefix: str, parent: pathlib.Path | None, suffix: str) -> pathlib.Path:
+    if suffix:
+        with contextlib.suppress(FileExistsError):
+            folder = pathlib.Path(parent or tempfile.gettempdir(), prefix + suffix)
+            folder.mkdir(0o700)
+            return folder
+    return pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=parent))
 
 
 def claim(folder: pathlib.Path) -> int:

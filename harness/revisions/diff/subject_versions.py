@@ -84,9 +84,9 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
     on_base = from_folders(job, name, ())
     selected = on_base.selected.with_settings(program=entry.program.to_record(), build_failure="")
     assert job.home is not None, "a job that is compared has a state directory"
-    builder = Builder(Home(job.home), selected.name, today)
+    builder = Builder(Home(job.home), selected.name, today, base=checkout.changes.commit)
     with builder.entered(folder, checkout.scratch):
-        built = builder.prepared(selected, checkout.scratch)
+        built = builder.prepared(selected, folder, checkout.scratch)
     return dataclasses.replace(on_base, selected=built)
 
 

@@ -19,6 +19,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
+from fuzzfarm.harness.revisions import cargo_outputs
 from fuzzfarm.harness.revisions.affected import name_of
 from fuzzfarm.harness.revisions.gate import base_environment, time_limit
 from fuzzfarm.targets.discovery import former_names, pytest_settings
@@ -189,10 +190,11 @@ def run_python(change: Changes, code: str, *arguments: str, deadline_s: float = 
     """
     with contextlib.suppress(OSError, FarmError), tempfile.TemporaryFile() as output:
         checkout = checkout_of(change)
+        cargo_folders = cargo_outputs.variables(change.root, checkout.folder)
         process = python_children.start(
             [sys.executable, "-P", "-c", code, *arguments],
             cwd=checkout.counterpart(pathlib.Path.cwd()),
-            env=base_environment.variables(checkout),
+            env=base_environment.variables(checkout) | cargo_folders,
             stdout=output,
             stderr=subprocess.DEVNULL,
         )

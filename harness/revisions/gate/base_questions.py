@@ -98,7 +98,7 @@ def _ways(
         raise FarmError(f"the base cannot be built: {error.cause}") from None
     if f"{tree.top}/" in today.command:  # it would build, or even overwrite, the working tree
         raise FarmError("the base cannot be built: the build command names the working tree")
-    own = dataclasses.replace(today, harness=(), command="", targets_from=None)
+    own = dataclasses.replace(today, harness=(), command="", targets_from=None, base=change.commit)
     if on_base := subject_identity.name_on_base(job.selected, change):
         name = own.name.replace(job.selected.subject_name, f"{CODE}://{on_base}", 1)
         own = dataclasses.replace(own, name=name)

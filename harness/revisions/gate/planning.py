@@ -16,7 +16,7 @@ from fuzzfarm.harness.planning.options import Options, Sharing
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps
+from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps, stale_binaries
 from fuzzfarm.harness.revisions.import_graph import ImportGraph
 from fuzzfarm.harness.revisions.interfaces import ImportResults
 from fuzzfarm.harness.revisions.versions import Base, Pair
@@ -112,8 +112,12 @@ class Gate:
                 supplementary=frozenset(job.name for job in packages if job not in needed),
             )
 
+        running = [job.selected for job in jobs if job.name not in resting]
+        stale = [*stale_binaries.items(running, self._changes)]
+
         def conclude(results: obligations.Results) -> Iterator[Item]:
             yield from imports.items()
+            yield from stale
             yield from lost_tests.items(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs

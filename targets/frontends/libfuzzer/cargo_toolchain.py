@@ -7,7 +7,7 @@ import os
 import pathlib
 import re
 import shutil
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, table_in
@@ -79,7 +79,7 @@ def user_flags(folder: pathlib.Path, host: str) -> list[str]:
         return [flag for flag in os.environ[ENCODED].split(SEPARATOR) if flag]
     if "RUSTFLAGS" in os.environ:
         return os.environ["RUSTFLAGS"].split()
-    configs = list(_configs(folder))[::-1]
+    configs = list(_configs(folder).values())[::-1]
     targets = (host, "cfg(all())", "cfg(unix)", 'cfg(target_os = "linux")')
     for_target = [table_in(config, "target", key) for key in targets for config in configs]
     general = [table_in(config, "build") for config in configs]
@@ -89,7 +89,7 @@ def user_flags(folder: pathlib.Path, host: str) -> list[str]:
 
 def wants_full_debug_info(folder: pathlib.Path, flags: Sequence[str]) -> bool:
     """Return whether the user's compiler flags or release profile ask for `debug = 2`."""
-    documents = (*_configs(folder), _workspace_manifest(folder))
+    documents = (*_configs(folder).values(), _workspace_manifest(folder))
     profiles = [table_in(it, "profile", "release") for it in documents]
     profiles += [
         table_in(it, "package", name) for it in profiles for name in table_in(it, "package")
@@ -118,12 +118,19 @@ def _flags_in(tables: list[dict[str, Any]]) -> list[str]:
     return [str(flag) for flags in lists if isinstance(flags, list) for flag in flags]
 
 
-def _configs(folder: pathlib.Path) -> Iterator[dict[str, Any]]:
-    """Yield cargo's configuration files, the nearest first."""
+def configured_folder(folder: pathlib.Path, key: str) -> pathlib.Path | None:
+    """Return the path that a key of cargo's table `build` has for the package in a folder."""
+    for parent, config in _configs(folder).items():
+        if isinstance(value := table_in(config, "build").get(key), str):
+            path = value.replace("{cargo-cache-home}", str(_cargo_home()))
+            return pathlib.Path(os.path.normpath(parent.parent / path))
+    return None
+
+
+def _configs(folder: pathlib.Path) -> dict[pathlib.Path, dict[str, Any]]:
+    """Return cargo's configuration files by their folders, the nearest first."""
     parents = (*(it / ".cargo" for it in (folder, *folder.parents)), _cargo_home())
-    for parent in dict.fromkeys(parents):
-        if config := _document(parent / "config") or _document(parent / "config.toml"):
-            yield config
+    return {it: _document(it / "config") or _document(it / "config.toml") for it in parents}
 
 
 def _document(path: pathlib.Path) -> dict[str, Any]:

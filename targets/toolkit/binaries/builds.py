@@ -10,6 +10,7 @@ import contextlib
 import contextvars
 import dataclasses
 import fcntl
+import itertools
 import json
 import math
 import os
@@ -48,7 +49,12 @@ _NOT_FOUND: Final = 127
 _ERROR: Final = re.compile(
     r"(?:^|: )(?:fatal )?error(?:\[\w+\])?: |^\S+\.go:\d+(?::\d+)?: |undefined reference to"
     r"|: (?:command )?not found$|No such file or directory$|^CMake Error|^make.*: \*\*\* "
+    r"|\berror TS\d+: |\[ERROR\] |^\w*Error(?: \[\w+\])?: |^go\.mod:\d+: "
+    r"|^npm (?:error|ERR!) (?!code |errno |syscall |path )"
 )
+_SUMMARY: Final = re.compile(r"error: (?:linking with|failed to run custom build command)")
+"""The errors of Cargo that are followed by the output of the tool that has failed."""
+_CAUSE: Final = re.compile(r"error: |undefined reference to|cannot find -l")
 _COLOUR: Final = re.compile(r"\x1b\[[\d;]*[mK]")
 
 
@@ -156,11 +162,23 @@ def first_error(output: str) -> str:
     """
     text = _COLOUR.sub("", cargo_messages.as_text(output))
     lines = [line for line in map(str.strip, text.splitlines()) if line]
-    for line, following in zip(lines, [*lines[1:], ""], strict=False):
+    for number, line in enumerate(lines):
         if _ERROR.search(line):
-            location = f" ({following[4:]})" if following.startswith("--> ") else ""
-            return line[:300] + location
+            return line[:300] + _details(line, lines[number + 1 :])
     return lines[-1][:300] if lines else "it printed nothing"
+
+
+def _details(error: str, later: list[str]) -> str:
+    """Return the location or the cause that Cargo prints in the lines after an error."""
+    if later and later[0].startswith("--> "):
+        return f" ({later[0][4:]})"
+    pairs = list(itertools.pairwise(later))
+    causes = [following for line, following in pairs if " panicked at " in line]
+    if _SUMMARY.match(error):
+        causes += [line for line in later if _CAUSE.search(line) and not line.startswith("error")]
+    # Each cause is deeper than the one before, and the last may lack the name of the file.
+    causes += [": ".join([after for line, after in pairs if line == "Caused by:"][-2:])]
+    return f": {causes[0].removeprefix('= note: ')[:300]}" if causes[0] else ""
 
 
 def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> FarmError:
