@@ -138,6 +138,14 @@ runs:
         path: ${{ runner.temp }}/fuzzfarm/build-cache
         key: ${{ steps.lookup.outputs.builds-key }}
 
+    - name: Restore the programs of the base from the cache
+      id: bases
+      if: steps.lookup.outputs.bases-key
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/home/builds/bases
+        key: ${{ steps.lookup.outputs.bases-key }}
+
     - name: Restore the compiled and instrumented code from the cache
       id: code
       if: steps.lookup.outputs.code-key
@@ -251,6 +259,13 @@ runs:
       with:
         path: ${{ runner.temp }}/fuzzfarm/build-cache
         key: ${{ steps.lookup.outputs.builds-key }}
+
+    - name: Save the programs of the base to the cache
+      if: steps.lookup.outputs.bases-key && !steps.bases.outputs.cache-matched-key && steps.farm.outputs.has-bases
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/home/builds/bases
+        key: ${{ steps.lookup.outputs.bases-key }}
 
     - name: Save the compiled and instrumented code to the cache
       if: steps.lookup.outputs.code-key && steps.code.outputs.cache-matched-key != steps.lookup.outputs.code-key && steps.farm.outputs.mode == 'hunt' && (steps.farm.outputs.code == '0' || steps.farm.outputs.code == '1')

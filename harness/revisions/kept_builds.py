@@ -130,17 +130,17 @@ def _files(checkout: pathlib.Path) -> Files:
 def _walk(folder: pathlib.Path) -> Iterator[pathlib.Path]:
     """Yield the paths below a folder, without installed packages and what only Cargo reads."""
     is_profile = (folder / FINGERPRINTS).is_dir()
+    skipped = (".git", "__pycache__", *((FINGERPRINTS, "incremental") if is_profile else ()))
     for path in folder.iterdir():
         if is_profile and path.name == "deps":
             yield from (file for file in path.iterdir() if file.suffix in (".so", ".dylib"))
         elif is_profile and path.name == "build":
             for results in path.glob("*/out"):
                 yield from _walk(results)
-        elif path.name not in (".git", "__pycache__", FINGERPRINTS):
-            if not (is_profile and path.name == "incremental"):
-                yield path
-                if path.is_dir() and not path.is_symlink() and path.name not in DEPENDENCIES:
-                    yield from _walk(path)
+        elif path.name not in skipped:
+            yield path
+            if path.is_dir() and not path.is_symlink() and path.name not in DEPENDENCIES:
+                yield from _walk(path)
 
 
 def _is_intermediate(path: pathlib.Path) -> bool:

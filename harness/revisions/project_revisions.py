@@ -139,6 +139,12 @@ class Builder:
         """Build a selection of the revision in the block of `entered`, or raise FarmError."""
         make: builder.Make = builder.run
         named = _paths_in(selected.command, self.root)
+        is_elsewhere = not named and "".join(selected.command[:1]).startswith("/")
+        if is_elsewhere and builder.own_build(selected):
+            raise FarmError(
+                f"{selected.command[0]} is the same for every revision: let `build` put the "
+                "program into the project, and name it there"
+            )
         if self.command:  # it has replaced the revision's own
             make = _skip
         elif self.base and (named or not selected.command):

@@ -12,6 +12,7 @@ from typing import Final, NoReturn
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.planning.project_python import checkout, entry, switch
 from fuzzfarm.harness.planning.project_python.interpreter import probe
+from fuzzfarm.harness.revisions import kept_builds
 from fuzzfarm.harness.support import signals
 from fuzzfarm.reports.action import (
     artifacts,
@@ -102,6 +103,8 @@ def _fuzz(inputs: ActionInputs) -> None:
         outcome = step.work(inputs, os.environ)
     _set_outputs(workflow_output.outputs(inputs, outcome))
     workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", workflow_output.page(inputs, outcome))
+    if any((inputs.home / kept_builds.FOLDER).glob("*")):
+        _set_outputs({"has-bases": "true"})
     if inputs.mode == "hunt":
         artifacts.describe_targets(inputs)
     elif os.environ.get("GITHUB_EVENT_NAME") in PULL_REQUESTS and not signals.received():

@@ -26,6 +26,8 @@ def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
         found["code-key"] = _code_key(inputs, environment)
     if builds := native.cache_key(inputs, environment):
         found["builds-key"] = builds
+    if bases := native.bases_key(inputs, environment):
+        found["bases-key"] = bases
     key = environment.get("FUZZFARM_CACHE_KEY", "")
     if not is_own_key(key, inputs.name):
         if key:

@@ -15,9 +15,15 @@ from typing import Any, Final
 
 import click
 
+from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.limits import is_native
-from fuzzfarm.targets.discovery import attached_servers, default_subjects, project_code
+from fuzzfarm.targets.discovery import (
+    attached_servers,
+    cluster_tables,
+    default_subjects,
+    project_code,
+)
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.own_code import recognized
 from fuzzfarm.targets.discovery.project_targets import own_tests
@@ -46,7 +52,7 @@ class SelectedCode:
     has_commands: bool = False
     """Whether the project has build or start commands, which may use its Python environment."""
     builds: bool = False
-    """Whether the job compiles a target or a program, which is not part of its budget."""
+    """Whether the job compiles code under test, which is not part of its budget."""
 
 
 def contents(inputs: ActionInputs) -> SelectedCode:
@@ -54,6 +60,8 @@ def contents(inputs: ActionInputs) -> SelectedCode:
     try:
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
         subjects = default_subjects.entries()
+        builds_server = any(server.build for server in attached_servers.entries().values())
+        builds_cluster = any("build" in cluster for cluster in cluster_tables.tables()[1].values())
         given = inputs.arguments()
         words, has_other = given["selections"] or (), bool(given.get("pytest"))
         if words or has_other:
@@ -73,7 +81,7 @@ def contents(inputs: ActionInputs) -> SelectedCode:
     has_commands = has_programs or bool(table.keys() & _COMMAND_TABLES)
     has_python = has_other or None in programs or not (native or has_commands)
     builds = bool(native) or any(program and program.build for program in programs)
-    return SelectedCode(native, has_python, has_commands, builds)
+    return SelectedCode(native, has_python, has_commands, builds or builds_server or builds_cluster)
 
 
 def _programs(
@@ -125,6 +133,17 @@ def cache_key(inputs: ActionInputs, environment: Mapping[str, str]) -> str:
     week = datetime.datetime.now(datetime.UTC).strftime("%G-%V")
     machine = environment.get("RUNNER_ARCH", "")
     return f"fuzzfarm.builds|{inputs.name}|{machine}|{week}|{digest.hexdigest()[:16]}"
+
+
+def bases_key(inputs: ActionInputs, environment: Mapping[str, str]) -> str:
+    """Return the key for the programs that a gate keeps for its base, or "" if it builds none."""
+    if inputs.mode != "gate" or not contents(inputs).builds:
+        return ""
+    try:
+        commit = changes(pathlib.Path.cwd(), inputs.arguments().get("base"), environment).commit
+    except FarmError:  # the gate reports it
+        return ""
+    return commit and f"fuzzfarm.bases|{inputs.name}|{environment.get('RUNNER_ARCH', '')}|{commit}"
 
 
 def use_cache(

@@ -109,7 +109,7 @@ def _workflow(
     setup = []
     if any(clusters.entry_of(item.subject) for item in items):
         setup.append(templates.Step(_NAMESPACES))
-    setup += programs.steps([item.program for item in items if item.program], root)
+    setup += programs.steps(programs.among(items), root)
     text = templates.workflow(action, selections, setup, is_matrix=is_matrix)
     if prints:
         click.echo(text, nl=False)
@@ -200,7 +200,7 @@ def _advise(items: Sequence[Selected], action: str, root: pathlib.Path) -> None:
     """Print what the user has to check before the first run."""
     requirements = {text for item in items for text in item.subject.requires}
     tools = {text.removeprefix(PROGRAM) for text in requirements if text.startswith(PROGRAM)}
-    own_programs = [item.program for item in items if item.program]
+    own_programs = programs.among(items)
     tools.update(programs.tools(own_programs))
     if tools:
         click.echo(f"if the runner lacks {', '.join(sorted(tools))}, add a step that installs it")

@@ -8,7 +8,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.reports.workflows.templates import Step
+from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 _NODE: Final = re.compile(r"\b(?:node|npm|npx|yarn|pnpm)(?!\S)")
@@ -20,6 +22,17 @@ _TOOLCHAINS: Final = (
     (re.compile(r"\bgo build\b"), "go"),
 )
 """Patterns in a build command, each with the toolchain that the glue of `fuzz new` needs."""
+
+
+def among(items: Sequence[Selected]) -> list[ProgramSettings]:
+    """Return the programs of selections. A server or a cluster with `build` counts as one."""
+    found = []
+    for item in items:
+        if item.program:
+            found.append(item.program)
+        elif item.command and (build := builder.own_build(item)):
+            found.append(ProgramSettings(str(build.folder), item.command, build.command))
+    return found
 
 
 def steps(programs: Sequence[ProgramSettings], root: pathlib.Path) -> list[Step]:
