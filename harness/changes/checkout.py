@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import hashlib
 import importlib.machinery
 import importlib.util
 import os
@@ -66,7 +65,7 @@ class Checkout(NamedTuple):
 def checkout_of(changes: Changes) -> Checkout:
     """Return a copy that lasts as long as this process. Raise FarmError if Git cannot make one."""
     # Go's cache and the programs that are kept for a commit are valid only for the same path.
-    suffix = hashlib.sha256(bytes(changes.root) + changes.commit.encode()).hexdigest()[:8]
+    suffix = f"{os.getuid()}-{changes.commit[:8]}"
     folder = own_folder("fuzzfarm-base-", suffix=suffix) / "base" / changes.root.name
     try:
         _export(changes.root, changes.commit, changes.files, folder)

@@ -208,3 +208,36 @@ def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     (farm.project / "untracked.sh").write_text(COMMAND)
     done = farm.triage("bisect", crash, "--build", 'sh "$FUZZ_PROJECT/untracked.sh"', "--json")
     assert json.loads(done.stdout)["first_bad"] == bad, done.stderr
+
+
+@pytest.mark.parametrize(
+    ("output", "quoted"),
+    [
+        ("> tsc\n\na.ts(1,5): error TS2322: No.\n\nFound 1 error.", "a.ts(1,5): error TS2322: No."),
+        ('✘ [ERROR] Could not resolve "./z"\n\n1 error', '✘ [ERROR] Could not resolve "./z"'),
+        (
+            "throw err;\nError: Cannot find module 'x'\n  at a (b:1)\n}\n\nNode.js v20.20.2",
+            "Error: Cannot find module 'x'",
+        ),
+        (
+            "npm error code ETARGET\nnpm error notarget No matching version.\nnpm error A log",
+            "npm error notarget No matching version.",
+        ),
+        ("go: errors parsing go.mod:\ngo.mod:3: unknown: x\nmore", "go.mod:3: unknown: x"),
+        (
+            "error: linking with `cc` failed\n  = note: lld: error: undefined symbol: z\nerror: no",
+            "error: linking with `cc` failed: lld: error: undefined symbol: z",
+        ),
+        (
+            "error: failed to run custom build command\nCaused by:\n  exit status: 101\n"
+            "  thread 'main' panicked at build.rs:1:11:\n  protoc is missing\n  note: run with",
+            "error: failed to run custom build command: protoc is missing",
+        ),
+        (
+            "error: failed to get `q`\nCaused by:\n  failed to read `q`\nCaused by:\n  No file",
+            "error: failed to get `q`: failed to read `q`: No file",
+        ),
+    ],
+)
+def test_the_line_that_explains_a_failed_build_is_quoted(output, quoted):
+    assert builds.first_error(output) == quoted

@@ -1,0 +1,147 @@
+"""Servers and clusters are built with their setting `build`, in each version that runs."""
+
+import pytest
+
+from fuzzfarm.harness.tests import programs
+from fuzzfarm.harness.tests.programs import commit, replace
+
+pytestmark = pytest.mark.integration
+
+SHORT = ("--executions", "20", "--jobs", "1")
+SERVER = """#include <arpa/inet.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+void handle(void);
+
+int main(int count, char **words) {
+    struct sockaddr_in at = {AF_INET, htons(atoi(words[count - 1])), {htonl(INADDR_LOOPBACK)}};
+    struct pollfd open[256] = {{socket(AF_INET, SOCK_STREAM, 0), POLLIN}};
+    char message[65536];
+    int used = 1;
+    if (bind(open[0].fd, (struct sockaddr *)&at, sizeof at) || listen(open[0].fd, 64)) return 1;
+    while (poll(open, used, -1) > 0) {
+        for (int i = used - 1; i > 0; i--) {
+            if (!open[i].revents) continue;
+            if (read(open[i].fd, message, sizeof message) > 0) {
+                handle();
+                send(open[i].fd, "ok\\n", 3, MSG_NOSIGNAL | MSG_DONTWAIT);
+            } else {
+                close(open[i].fd);
+                open[i] = open[--used];
+            }
+        }
+        if (open[0].revents && used < 256)
+            open[used++] = (struct pollfd){accept(open[0].fd, 0, 0), POLLIN};
+    }
+}
+"""
+SCRIPT = """mkdir -p out
+cc -shared -fPIC -o out/libhandle.so handle.c
+cc -o out/server server.c -Lout -lhandle -Wl,-rpath,"$PWD/out"
+"""
+ENTRY = '[tool.fuzzfarm.servers.mine]\ntarget = "wire"\ncommand = ["out/server", "{port}"]\n'
+BUILD = 'build = "sh -e build.sh"\n'
+CORRECT, WRONG = "/* nothing */", "abort();"
+
+
+@pytest.fixture
+def farm(tmp_path):
+    farm = programs.empty_project(tmp_path, "c")
+    files = {
+        "server.c": SERVER,
+        "handle.c": f"#include <stdlib.h>\nvoid handle(void) {{ {CORRECT} }}\n",
+        "build.sh": f"pwd >> {tmp_path}/builds\n{SCRIPT}",
+        "pyproject.toml": ENTRY + BUILD,
+        ".gitignore": "out\n",
+    }
+    for name, text in files.items():
+        (farm.project / name).write_text(text)
+    return farm
+
+
+def gate(farm):
+    return farm.fuzz("gate", "--base", "main", *SHORT)
+
+
+def builds(farm):
+    """Return the numbers of the builds in the working tree and in other revisions."""
+    folders = farm.project.with_name("builds").read_text().split()
+    own = folders.count(str(farm.project))
+    return own, len(folders) - own
+
+
+def test_the_gate_bisect_and_verify_test_the_current_source(farm):
+    good = commit(farm)
+    replace(farm.project / "handle.c", CORRECT, WRONG)
+    assert gate(farm).code == 1
+    assert builds(farm) == (1, 1)
+    bad = commit(farm)
+    assert farm.fuzz("run", "wire@mine", *SHORT).code == 1
+    (crash,) = farm.crashes
+    done = farm.triage("bisect", crash, "--good", good)
+    assert (done.code, bad[:7] in done.stdout) == (0, True), done.stdout + done.stderr
+    replace(farm.project / "handle.c", WRONG, "wrong")
+    assert farm.triage("verify", crash).code == 3
+    replace(farm.project / "handle.c", "wrong", CORRECT)
+    assert farm.fuzz("replay", crash).code == 0
+    assert farm.triage("verify", crash).code == 0
+
+
+def test_a_second_gate_finds_an_old_bug_in_the_kept_server_and_its_library(farm):
+    replace(farm.project / "handle.c", CORRECT, WRONG)
+    commit(farm)
+    replace(farm.project / "handle.c", WRONG, f"{WRONG} /* a comment */")
+    for _ in range(2):
+        done = gate(farm)
+        assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
+    assert builds(farm) == (2, 1)
+
+
+def test_the_change_that_adds_the_setting_does_not_fail_for_an_old_bug(farm):
+    replace(farm.project / "handle.c", CORRECT, WRONG)
+    (farm.project / "pyproject.toml").write_text(ENTRY)
+    commit(farm)
+    (farm.project / "pyproject.toml").write_text(ENTRY + BUILD)
+    done = gate(farm)
+    assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
+
+
+def test_a_binary_without_a_build_passes_the_gate_only_if_it_is_newer_than_the_change(farm):
+    def build_by_hand():
+        (farm.project / "pyproject.toml").write_text(ENTRY + BUILD)
+        assert farm.fuzz("run", "wire@mine", *SHORT).code == 0
+        (farm.project / "pyproject.toml").write_text(ENTRY)
+
+    build_by_hand()
+    commit(farm)
+    replace(farm.project / "handle.c", CORRECT, "/* a comment */")
+    done = gate(farm)
+    assert done.code == 3
+    assert "out/server is older than handle.c: add `build" in " ".join(done.stdout.split())
+    build_by_hand()
+    assert gate(farm).code == 0
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        ENTRY,
+        ENTRY.replace('"wire"', '"kv"'),
+        ENTRY.replace('"wire"', '"api"\nschema = "/openapi.json"'),
+        ENTRY.replace('target = "wire"', 'ports = { a = "wire", b = "kv" }').replace(
+            "{port}", "{a_port},{b_port}"
+        ),
+        '[tool.fuzzfarm.clusters.mine]\ncommand = ["out/server", "{address}"]\n'
+        'client = "resp://{address}:6379"\npromises = ["durable"]\n',
+    ],
+    ids=["wire", "kv", "api", "ports", "cluster"],
+)
+def test_a_failed_build_runs_once_and_is_not_tested(farm, entry):
+    (farm.project / "pyproject.toml").write_text(entry + BUILD)
+    replace(farm.project / "handle.c", CORRECT, "return 1 +;")
+    done = farm.fuzz("run", *SHORT)
+    assert done.code == 3, done.stdout + done.stderr
+    assert "error: expected expression" in " ".join(done.stdout.split())
+    assert builds(farm) == (1, 0)
