@@ -6,6 +6,8 @@ import re
 
 import pytest
 
+from fuzzfarm.harness.tests import programs
+from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.reports.tests.player import ROOT, Github
 from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import (
@@ -46,3 +48,31 @@ def test_the_nightly_files_a_panic_and_closes_it_after_the_fix(tmp_path):
         header = hub.play(server, workflow.replace(", ".join(TARGETS), "header"))["header"]
         assert (header.failed, header.outputs["corpus"]) == (False, "restored"), header.log
         assert [issue["state"] for issue in github.issues.values()] == ["closed"]
+
+
+GATE = """
+jobs:
+  gate:
+    steps:
+      - uses: actions/checkout@COMMIT
+      - uses: OWNER/fuzzfarm@COMMIT
+        with: {select: "sql:total --executions 20 --jobs 1"}
+"""
+
+
+@pytest.mark.integration
+def test_the_second_job_on_a_pull_request_does_not_build_the_base(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_C)
+    log = tmp_path / "builds"
+    programs.replace(farm.project / "pyproject.toml", 'build = "', f'build = "pwd >> {log}; ')
+    programs.commit(farm)
+    git(farm.project, "checkout", "-b", "change")
+    with serving(repo="me/keel") as github:
+        hub = Github(tmp_path / "hub", github.url, TOKEN, github.repo)
+        for _ in range(2):
+            programs.replace(farm.project / "keel.c", "// further", "// A comment.\n// further")
+            programs.commit(farm)
+            job = hub.play(farm.project, GATE, "pull_request")["gate"]
+            assert not job.failed, job.log
+            assert "Failed to save" not in job.log
+    assert log.read_text().count("fuzzfarm-base-") == 1
