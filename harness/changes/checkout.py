@@ -1,7 +1,7 @@
 """The temporary copy of a commit, in which the gate, `fuzz diff` and `--same-as` run the base.
 
-The copy shares the working tree's installed dependencies, unchanged submodules and local
-configuration (see `local_files`). It gets no build results, because they would contain the change.
+The copy shares the working tree's unchanged submodules and local configuration (see `local_files`).
+It gets no build results, because they would contain the change.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.changes import local_files
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support import checkouts, git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.support.user_code import project_root
@@ -57,6 +57,7 @@ class Checkout(NamedTuple):
         project, top = project_root(), self.changes.root
         installed = (*filter(None, sys.path), *map(str, _package_folders(self.changes)))
         paths = (*folders, f"{project}/src", str(project), *installed, f"{top}/src", str(top))
+        paths += tuple(map(str, checkouts.local_projects()))
         copies = filter(None, map(self.counterpart, paths))
         return [*dict.fromkeys(str(copy) for copy in copies if copy.is_dir())]
 

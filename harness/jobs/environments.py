@@ -62,7 +62,14 @@ MADE = "made.json"
 
 Its modification time is the last time that the environment was used.
 """
+NODE_PREFIX = "node_modules-"
+"""The name prefix of the folders that keep the JavaScript packages of another revision."""
 _NEXT_CAUSE = re.compile(r"\s*(×|├─▶|╰─▶|error:|cause:|Caused by:)")
+ADVICE = (
+    ": select a released version that runs on this Python, or add missing dependencies with "
+    "--with REQUIREMENT"
+)
+"""The end of the message about a failed installation."""
 MAX_REASON = 400
 """The maximum number of characters of uv's error message that are shown."""
 
@@ -341,10 +348,7 @@ def _run(arguments: list[str], timeout_s: float, wanted: list[str]) -> None:
             "select another version"
         ) from None
     if done.returncode != 0:
-        raise MissingError(
-            f"cannot install {asked}: {essence(done.stderr)}: select a released version that runs "
-            "on this Python, or add missing dependencies with --with REQUIREMENT"
-        )
+        raise MissingError(f"cannot install {asked}: {essence(done.stderr)}{ADVICE}")
 
 
 def essence(stderr: str) -> str:

@@ -15,6 +15,7 @@ from fuzzfarm.harness.changes.hunks import Change, Hunk, change_of
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, not_tested, was_tested
+from fuzzfarm.harness.revisions import upgrades
 from fuzzfarm.harness.revisions.affected import Choice
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
@@ -44,6 +45,7 @@ class ChangedCode:
         self._project, self._repository = Inventory(project_root()), Inventory(changes.root)
         self.entries = {file: self._inventory_of(file).entry(file) for file in changes.files}
         self._sources = [file for file in changes.files if self._is_source(file)]
+        self._upgrades = upgrades.of_python(changes)
         data = [file for file in changes.files if self._is_data(file)][:MOST_DATA_FILES]
         before = {file: changes.before(file) for file in (*self._sources, *data)}
         before |= elsewhere or {}
@@ -59,7 +61,8 @@ class ChangedCode:
 
     def touches(self, files: Collection[pathlib.Path]) -> bool:
         """Return whether any of these files has changed in more than its comments and layout."""
-        return any(hunk.file in files for hunk in self.change.hunks)
+        changed = (*(hunk.file for hunk in self.change.hunks), *self._upgrades)
+        return any(file in files for file in changed)
 
     def files_of(self, job: str) -> set[pathlib.Path]:
         """Return the changed files that a job may use."""

@@ -24,6 +24,7 @@ from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES, Package
 from fuzzfarm.targets.support.inventory.roles import Role
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 LIMIT_S: Final = deadlines.scaled(120.0)
 """The time for one request, in wall-clock seconds."""
@@ -54,7 +55,14 @@ class ImportResults:
         self.imported.update(files[name] for name in modules if not any(name in it for it in now))
         if not any(now):
             return
-        with _inspecting(base or pair.side(scratch), scratch) as ask:
+        try:
+            base = base or pair.before_upgrades(pair.side(scratch))
+        except BuildError as error:
+            for name, failure in (item for failures in now for item in failures.items()):
+                if failure.is_mistake:
+                    self.broken[name] = f"{failure.text}, and the base cannot be run: {error}"
+            return
+        with _inspecting(base, scratch) as ask:
             for group, failures in zip(groups, now, strict=True):
                 before = _failures(ask, group) if failures else {}
                 for name, failure in failures.items():

@@ -29,7 +29,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support import git
-from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path
+from fuzzfarm.targets.support.checkouts import DEPENDENCIES
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
@@ -56,6 +56,7 @@ class Builder:
     """The target's selection."""
     root: pathlib.Path
     """The project's root in the working tree."""
+    packages: revision_builds.Packages
     harness: tuple[pathlib.Path, ...] = ()
     """The files and folders of the working tree that define the target."""
     is_native: bool = False
@@ -84,8 +85,9 @@ class Builder:
         `scratch` takes the place of the state directory in builds, and lasts for the whole search.
         Raise OutOfTime at the monotonic deadline, and MissingError if a tool is missing.
         """
-        with self.entered(checkout, scratch), builds.until(deadline_s):
+        with builds.until(deadline_s), contextlib.ExitStack() as stack:
             try:
+                stack.enter_context(self.entered(checkout, scratch))
                 selected = self.built(checkout, scratch)
             except FarmError as error:
                 if time.monotonic() >= deadline_s:
@@ -100,17 +102,18 @@ class Builder:
 
     @contextlib.contextmanager
     def entered(self, checkout: pathlib.Path, scratch: pathlib.Path) -> Iterator[None]:
-        """Make the builds and the child processes of this block use a revision's code."""
+        """Make the builds and the child processes of this block use a revision's code.
+
+        Raise BuildError if the revision cannot get its own dependencies.
+        """
         if not any((checkout / name).exists() for name in ROOT_MARKERS):
             (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
         variables = cargo_outputs.variables(*self._tops(checkout))
         if self._has_one_target_folder:
             variables["CARGO_TARGET_DIR"] = str(scratch / "target")
-        if not self.is_native:
-            paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
-            variables["PYTHONPATH"] = os.pathsep.join(filter(None, paths))
+        revision = revision_builds.revision_of(self.root, checkout, self.home, scratch)
         with (
-            revision_builds.entered(self.root, checkout),
+            revision_builds.entered(revision, self.packages),
             contextlib.chdir(checkout),
             revision_builds.environment(variables),
         ):
@@ -230,6 +233,7 @@ def builder_of(home: Home, crash: Crash, selected: Selected, command: str | None
         home=home,
         name=selected.name,
         root=root,
+        packages=revision_builds.packages_of(selected),
         harness=tuple(_harness_of(selected, crash)),
         is_native=engine.prepare is not None,
         is_suite=engine.capabilities.tests_project,

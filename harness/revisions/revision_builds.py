@@ -1,4 +1,4 @@
-"""Keeps the builds of other revisions away from the working tree.
+"""Gives another revision its dependencies, and keeps its builds away from the working tree.
 
 The gate, `fuzz diff` and `triage bisect` all prepare their checkouts here.
 """
@@ -6,16 +6,29 @@ The gate, `fuzz diff` and `triage bisect` all prepare their checkouts here.
 from __future__ import annotations
 
 import contextlib
+import enum
 import json
 import os
 import pathlib
 import sys
 from collections.abc import Iterator, Mapping
 
-from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.changes.checkout import Checkout
+from fuzzfarm.harness.jobs import builder, permissions
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.revisions.dependencies import (
+    compiled_packages,
+    node_packages,
+    python_packages,
+)
+from fuzzfarm.harness.revisions.dependencies.revision import DependencyError, Revision
 from fuzzfarm.harness.sandbox import revision_build
 from fuzzfarm.harness.support import early_start
-from fuzzfarm.targets.support.checkouts import link_dependencies
+from fuzzfarm.harness.support.home import Home, default_root
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import checkouts
+from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries import builds
 
 _MAIN = (
@@ -24,18 +37,86 @@ _MAIN = (
 )
 
 
+class Packages(enum.Flag):
+    """The kinds of dependencies that a target may use."""
+
+    PYTHON = enum.auto()
+    NODE = enum.auto()
+    COMPILED = enum.auto()
+    """Go modules, crates, and whatever else lies in `vendor`."""
+    NODE_WORKSPACE = enum.auto()
+    """The built workspace packages in the project's folder, if no `build` makes them."""
+
+
+def packages_of(selected: Selected) -> Packages:
+    """Return the dependencies that a target needs. Those of other languages are not installed."""
+    if builder.is_compiled_by_engine(selected):
+        return Packages.COMPILED
+    if not selected.command:
+        return Packages.PYTHON
+    found = Packages.NODE | Packages.COMPILED
+    if selected.program is None:
+        found |= Packages.PYTHON
+    return found if builder.own_build(selected) else found | Packages.NODE_WORKSPACE
+
+
+def revision_of(
+    root: pathlib.Path, checkout: pathlib.Path, home: Home, scratch: pathlib.Path
+) -> Revision:
+    """Return the revision in which `checkout` is the counterpart of the project `root`."""
+    tree, top = map(checkouts.top_of, (root, checkout))
+    return Revision(tree, top, checkout.resolve(), home.envs.resolve(), scratch)
+
+
+def base_of(job: Job, checkout: Checkout) -> Revision:
+    """Return the revision in which the base of a change runs a job."""
+    home = Home(job.home or default_root())
+    return revision_of(project_root(), checkout.project, home, checkout.scratch)
+
+
+def python_folders(job: Job, checkout: Checkout) -> list[str]:
+    """Return the folders with the base's own versions of Python packages, or raise BuildError."""
+    return python_packages.import_path(base_of(job, checkout))
+
+
 @contextlib.contextmanager
-def entered(root: pathlib.Path, checkout: pathlib.Path) -> Iterator[None]:
-    """Give a checkout the installed packages of the project `root`, and confine its builds."""
-    link_dependencies(root, checkout)
-    with environment(variables(root, checkout)):
-        yield
+def entered(revision: Revision, packages: Packages) -> Iterator[None]:
+    """Give a revision its own dependencies, and confine the builds of this block.
+
+    Raise DependencyError if they cannot be installed, and BuildTimeoutError at the deadline.
+    """
+    root = revision.today(revision.project)
+    with environment(variables(root, revision.project) | compiled_packages.variables(revision)):
+        try:
+            _provide(revision, packages)
+        except OSError as error:
+            raise DependencyError(f"its dependencies cannot be copied: {one_line(error)}") from None
+        folders = python_packages.import_path(revision) if Packages.PYTHON in packages else []
+        if folders:  # otherwise it would come first, and it may hold the working tree's versions
+            folders.append(early_start.ROOT)
+        if packages != Packages.COMPILED:
+            folders += checkouts.import_path(root, revision.project)
+        folders += filter(None, [os.environ.get("PYTHONPATH")])
+        with environment({"PYTHONPATH": os.pathsep.join(folders)} if folders else {}):
+            yield
+
+
+def _provide(revision: Revision, packages: Packages) -> None:
+    if Packages.COMPILED in packages:
+        compiled_packages.provide(revision)
+    if Packages.NODE in packages:
+        node_packages.provide(revision, has_build=Packages.NODE_WORKSPACE not in packages)
+    # A test in Python may start a tool of another language, and a command may name `.venv`.
+    names = checkouts.DEPENDENCIES if packages == Packages.PYTHON else checkouts.ENVIRONMENTS
+    for folder in revision.around_project():
+        for link in (folder / name for name in names):
+            if revision.today(link).is_dir() and not os.path.lexists(link):
+                link.symlink_to(revision.today(link))
 
 
 def variables(root: pathlib.Path, checkout: pathlib.Path) -> dict[str, str]:
     """Return the environment variables with which a process confines each of its builds."""
-    tree = next((folder for folder in (root, *root.parents) if (folder / ".git").exists()), root)
-    folders = (str(folder.resolve()) for folder in (tree, checkout))
+    folders = (str(checkouts.top_of(folder)) for folder in (root, checkout))
     use_kernel = "yes" if permissions.mode() == permissions.ON else ""
     # Without -I, a module of the revision on PYTHONPATH could hide one of ours.
     python = (sys.executable, "-I", "-B", "-c", _MAIN, early_start.ROOT)

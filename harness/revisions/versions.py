@@ -20,6 +20,7 @@ from fuzzfarm.harness.engines.programs.processes import observer
 from fuzzfarm.harness.jobs import checkouts, environments, strays
 from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.support.early_start import variables
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
@@ -184,7 +185,7 @@ class Pair:
     def side(self, scratch: pathlib.Path) -> Side:
         """Return the means to run the base with the new version's dependencies.
 
-        Other versions of those, or an optional one that is absent, would cause differences, too.
+        An optional one that is absent would cause differences, too.
         """
         spec = dataclasses.replace(self.job.spec(scratch), builds=(), comparison="")
         spec.write(scratch / "base-spec.json")
@@ -198,6 +199,13 @@ class Pair:
         start = checkout.counterpart(pathlib.Path.cwd())
         first = [*dict.fromkeys((*map(str, roots), *checkout.import_path()))]
         return side._replace(first=first, start=str(start) if start and start.is_dir() else "")
+
+    def before_upgrades(self, side: Side) -> Side:
+        """Return the base's side with the versions that it asks for, or raise BuildError."""
+        if (checkout := self.base.checkout) is None:
+            return side
+        own = revision_builds.python_folders(self.job, checkout)
+        return side._replace(first=[*side.first, *own])
 
     def apart(self, side: Side, home: Home, limit_s: float) -> Side:
         """Return the base's side with its own dependencies. Raise MissingError if that fails."""

@@ -36,7 +36,7 @@ def main(arguments: list[str]) -> int:
     is_protected = bool(use_kernel) and _protect(tree, checkout, home)
     try:
         if command[0] == "sh" or not is_protected:
-            checkouts.copy_dependencies(pathlib.Path(checkout))
+            checkouts.copy_dependencies(pathlib.Path(tree), pathlib.Path(checkout))
         if IS_LINUX:
             guardian.adopt_orphans()
         child = subprocess.Popen(command)

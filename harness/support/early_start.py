@@ -75,5 +75,6 @@ def variables(python: str) -> dict[str, str]:
         # A child of the same interpreter imports fuzzfarm from the same folder as this process,
         # followed by the user's PYTHONPATH. This module avoids pathlib, which is slow to import.
         named = [os.path.abspath(path) for path in theirs if path]  # noqa: PTH100 - see above
-        found["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([ROOT, *named]))
+        first = [] if ROOT in named else [ROOT]  # another revision's packages may precede it
+        found["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*first, *named]))
     return found

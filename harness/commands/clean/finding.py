@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.jobs.environments import MADE, MAKING
+from fuzzfarm.harness.jobs.environments import MADE, MAKING, NODE_PREFIX
 from fuzzfarm.harness.support import locks
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.instrumentation import code_cache
@@ -44,7 +44,8 @@ def runs(home: Home, older_than_s: float, keep: int) -> Iterator[pathlib.Path]:
 def environments(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
     """Yield the environments that no command has used for long enough."""
     for path in _folders(home.envs):
-        is_ours = (path / MADE).is_file() and (path / code_cache.BRING).is_dir()
+        has_packages = (path / code_cache.BRING).is_dir() or path.name.startswith(NODE_PREFIX)
+        is_ours = (path / MADE).is_file() and has_packages
         if (is_ours or _is_old_and_empty(path)) and not _MAKING.fullmatch(path.name):
             yield from _if_unused(path, path / MADE, older_than_s)
 

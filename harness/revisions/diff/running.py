@@ -43,6 +43,7 @@ from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 
 @dataclasses.dataclass(frozen=True)
@@ -244,6 +245,11 @@ class Diff:
     ) -> Side:
         """Return the base's side. It gets its own dependencies if it does not run with ours."""
         side = pair.side(folder)
+        try:
+            with compared.building():
+                side = pair.before_upgrades(side)
+        except BuildError as error:
+            self.warn(f"running {self.base.name} with today's dependencies: {error}")
         problem = "its compiled modules differ" if pair.needs_build else _problem(side, folder)
         if problem:
             self.warn(f"running {self.base.name} with its own dependencies: {problem}")

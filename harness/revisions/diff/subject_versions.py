@@ -13,6 +13,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
@@ -52,7 +53,7 @@ class ChangedCall(NamedTuple):
 
 
 def on_commit(job: Job, change: Changes) -> Job:
-    """Return the job for the code of a change's base. Raise FarmError if that has no checkout."""
+    """Return the job for the code of a change's base. Raise FarmError if it cannot run."""
     described = job.selected.subject.described
     assert described is not None, "the user's code is always described"
     checkout = checkout_of(change)
@@ -65,7 +66,8 @@ def on_commit(job: Job, change: Changes) -> Job:
         *described.folders,
     )
     elsewhere = (folder for folder in folders if checkout.counterpart(folder) is None)
-    return from_folders(job, name, (*checkout.import_path(folders), *elsewhere))
+    own = (*revision_builds.python_folders(job, checkout), *checkout.import_path(folders))
+    return from_folders(job, name, (*own, *elsewhere))
 
 
 def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
@@ -84,7 +86,8 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
     on_base = from_folders(job, name, ())
     selected = on_base.selected.with_settings(program=entry.program.to_record(), build_failure="")
     assert job.home is not None, "a job that is compared has a state directory"
-    builder = Builder(Home(job.home), selected.name, today, base=checkout.changes.commit)
+    packages = revision_builds.packages_of(selected)
+    builder = Builder(Home(job.home), selected.name, today, packages, base=checkout.changes.commit)
     with builder.entered(folder, checkout.scratch):
         built = builder.prepared(selected, folder, checkout.scratch)
     return dataclasses.replace(on_base, selected=built)

@@ -95,7 +95,7 @@ class ComparedSubjects:
             with self.building():
                 on_base = self._on_base(job, focus.with_name("release"))
         except FarmError as error:
-            if job.selected.program is None:
+            if job.selected.program is None and not isinstance(error, builds.BuildError):
                 raise
             code = NOT_TESTED if isinstance(error, builds.BuildTimeoutError) else self.untested_code
             self.items.append(not_tested(Owed.JOB, name, str(error), code))

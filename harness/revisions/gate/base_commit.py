@@ -19,7 +19,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
-from fuzzfarm.harness.revisions import cargo_outputs
+from fuzzfarm.harness.revisions import cargo_outputs, revision_builds
 from fuzzfarm.harness.revisions.affected import name_of
 from fuzzfarm.harness.revisions.gate import base_environment, time_limit
 from fuzzfarm.targets.discovery import former_names, pytest_settings
@@ -36,6 +36,7 @@ from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.binaries import builds
 
 LIMIT_S: Final = deadlines.scaled(300.0)
 """The time limit for one command on the base, in wall-clock seconds."""
@@ -162,14 +163,25 @@ def has_broken(change: Changes, job: Job, refusal: str, deadline_s: float) -> bo
         return change.root / source in change.files
     if any(word in refusal.lower().replace(",", " ").split() for word in _removed_words(change)):
         return "not installed" in refusal
-    return '"JobReady"' in events_of(change, job.name, executions=1, seed=1, deadline_s=deadline_s)
+    try:
+        return '"JobReady"' in events_of(change, job, executions=1, seed=1, deadline_s=deadline_s)
+    except FarmError:  # nothing shows that the base has the failure too
+        return True
 
 
-def events_of(change: Changes, job: str, executions: int, seed: int, deadline_s: float) -> str:
-    """Fuzz a job on the base, and return its events as lines of JSON."""
-    with temporary_folder("fuzzfarm-base-") as home:
+def events_of(change: Changes, job: Job, executions: int, seed: int, deadline_s: float) -> str:
+    """Fuzz a job on the base, and return its events as lines of JSON.
+
+    Raise FarmError if the base cannot be checked out, or cannot get its own dependencies.
+    """
+    revision = revision_builds.base_of(job, checkout_of(change))
+    with (
+        builds.until(deadline_s),
+        revision_builds.entered(revision, revision_builds.packages_of(job.selected)),
+        temporary_folder("fuzzfarm-base-") as home,
+    ):
         options = (f"--executions={executions}", f"--seed={seed}", "--jobs=1", "--home", str(home))
-        return run_python(change, _RUN, "run", job, "--json", *options, deadline_s=deadline_s)
+        return run_python(change, _RUN, "run", job.name, "--json", *options, deadline_s=deadline_s)
 
 
 def _removed_words(change: Changes) -> set[str]:

@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import Results, not_tested
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.revisions.changed_code import ChangedCode, statements
+from fuzzfarm.harness.revisions.dependencies.revision import DependencyError
 from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
@@ -110,6 +111,7 @@ class _Comparison:
         self._plan = plan
         self._code = code
         self._base: SurveyAnswer | None = None
+        self._why_no_base = "the base lacks the subject, or fails on its sample"
         self._now: SurveyAnswer | None = None
         self._rejections: list[_Rejection] = []
         self._other_results: list[str] = []
@@ -129,12 +131,16 @@ class _Comparison:
         with contextlib.ExitStack() as stack:
             base = None
             if code.changes.commit:
-                with contextlib.suppress(FarmError):  # `gaps` reports that the base has no answer
+                try:
                     base = SubjectProcess(
                         subject_versions.on_commit(self._job, code.changes), setup
                     )
                     stack.callback(base.close)
                     self._learn_from(subjects.survey_of(base))
+                except DependencyError as error:
+                    self._why_no_base = f"the base cannot be run: {error}"
+                except FarmError:  # `gaps` reports that the base has no answer
+                    pass
             counts_work = self._plan.options.sharing is not None
             if self._base is None and not counts_work:
                 return
@@ -242,7 +248,7 @@ class _Comparison:
             return []
         part = "the comparison"
         if self._base is None:
-            reason = "the base lacks the subject, or fails on its sample"
+            reason = self._why_no_base
         elif self._is_cut_short:
             part, reason = "the rest of the comparison", subjects.CUT_SHORT
         else:

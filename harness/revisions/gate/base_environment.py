@@ -20,7 +20,8 @@ def variables(checkout: Checkout) -> dict[str, str]:
     """Return the environment in which a copy of the base hides installations of the change."""
     strays.expect()
     found = early_start.variables(sys.executable)
-    farm, _, others = found["PYTHONPATH"].partition(os.pathsep)
+    farm = early_start.ROOT
+    others = [folder for folder in found["PYTHONPATH"].split(os.pathsep) if folder != farm]
     if INSTALLED_FILE.search(f"{farm}/"):
         # fuzzfarm's folder always comes first, and the project may be installed in it as well.
         farm = str(checkout.folder.parent.with_name("farm"))
@@ -29,4 +30,4 @@ def variables(checkout: Checkout) -> dict[str, str]:
             pathlib.Path(farm, FARM).symlink_to(pathlib.Path(early_start.ROOT, FARM))
     own = checkout.import_path()
     found |= revision_builds.variables(project_root(), checkout.project)
-    return found | {"PYTHONPATH": os.pathsep.join(filter(None, (farm, *own, others)))}
+    return found | {"PYTHONPATH": os.pathsep.join((farm, *own, *others))}

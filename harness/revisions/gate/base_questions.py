@@ -21,7 +21,7 @@ from fuzzfarm.harness.revisions import project_revisions
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import moved_calls
 from fuzzfarm.harness.revisions.gate.base_replay import Question, TargetForm
-from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree, distribution_in, frames_of
+from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree, frames_of
 from fuzzfarm.harness.revisions.project_revisions import Builder, NotBuildableError
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import former_names
@@ -136,28 +136,10 @@ def _obstacles(change: Changes, tree: WorkingTree, job: Job, crash: Crash) -> It
         for path in local_files.generated(change.root, change.files):
             if any(pathlib.Path(it).is_relative_to(path) for it in files):
                 yield f"{os.path.relpath(path)} is generated, and may differ on the base"
-    libraries = sorted({it for it in map(distribution_in, files) if it})
-    changed = _changed_requirements(change) if libraries else set()
-    for library in (it for it in libraries if _normalized(it) in changed):
-        yield f"it fails in {library}, whose version on the base may differ"
 
 
 def _kind(change: Changes, file: pathlib.Path) -> Kind:
     return kind_of(file.relative_to(change.root))
-
-
-def _changed_requirements(change: Changes) -> set[str]:
-    """Return the words in the changed lines of the settings and the lock files."""
-    files = [it for it in change.files if _kind(change, it) is Kind.ALL and not is_compiled(it)]
-    options = ("--unified=0", "--no-ext-diff", "--no-color", change.commit, "--", *map(str, files))
-    diff = git.output_or_empty(change.root, "diff", *options) if files else ""
-    text = " ".join(line[1:] for line in diff.splitlines() if re.match(r"[-+](?![-+])", line))
-    # A lock file names the package only in its archives, such as `click-8.1.0.tar.gz`.
-    return {_normalized(re.split(r"-\d", word)[0]) for word in re.findall(r"[\w.-]+", text)}
-
-
-def _normalized(name: str) -> str:
-    return re.sub(r"[-_.]+", "-", name).lower()
 
 
 def _is_added(change: Changes, path: pathlib.Path) -> bool:

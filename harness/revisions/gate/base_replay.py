@@ -186,7 +186,7 @@ class _Base:
         for builder, ways in of_builder.items():
             if builder.command and answered.issuperset(number for number, _ in ways):
                 continue  # a second build of the same code
-            with builder.entered(self._project, self._scratch), contextlib.suppress(FarmError):
+            with contextlib.suppress(FarmError), builder.entered(self._project, self._scratch):
                 built = self._build(builder)
                 first = questions[ways[0][0]]
                 if isinstance(built, FarmError) or self._imported_from_change(built):
@@ -204,7 +204,11 @@ class _Base:
         reasons = []
         lacking = None
         for builder, inputs in question.ways:
-            with builder.entered(self._project, self._scratch):
+            with contextlib.ExitStack() as stack:
+                try:
+                    stack.enter_context(builder.entered(self._project, self._scratch))
+                except BuildError as error:
+                    return BaseAnswer(OnBase.UNKNOWN, str(error))
                 built = self._build(builder)
                 if isinstance(built, FarmError):
                     reasons.append(builder.reason(built, self._project, _LOG))

@@ -13,6 +13,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.revisions.gate import base_commit
 from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support.errors import FarmError
 
 MIN_EXECUTIONS: Final = 100
 _LIST_BROKEN: Final = (
@@ -53,9 +54,12 @@ class OldGaps:
         # The base gets more executions than the gate had, so that it rarely misses an old gap.
         cost = self._jobs[job].usual_engine.capabilities.execution_cost
         executions = max(2 * (self._options.executions or 0) // cost, MIN_EXECUTIONS)
-        printed = base_commit.events_of(
-            self._change, job, executions, self._options.seed, self._deadline_s
-        )
+        try:
+            printed = base_commit.events_of(
+                self._change, self._jobs[job], executions, self._options.seed, self._deadline_s
+            )
+        except FarmError:  # a base that cannot run excuses nothing
+            return []
         events = []
         for line in printed.splitlines():
             with contextlib.suppress(ValueError, TypeError):  # a target may print, too

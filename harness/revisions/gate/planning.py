@@ -14,6 +14,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
 from fuzzfarm.harness.planning.options import Options, Sharing
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.revisions import upgrades
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps, stale_binaries
@@ -118,6 +119,8 @@ class Gate:
         def conclude(results: obligations.Results) -> Iterator[Item]:
             yield from imports.items()
             yield from stale
+            ran = [job for job in jobs if job.name in results.jobs]
+            yield from upgrades.uninstalled(self._changes, ran)
             yield from lost_tests.items(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs

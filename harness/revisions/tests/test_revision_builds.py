@@ -9,6 +9,7 @@ import pytest
 
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.sandbox import landlock
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import PATIENCE_S, finish, pause
 from fuzzfarm.targets.toolkit.binaries import builds
@@ -28,7 +29,8 @@ def tree(tmp_path):
 
 def build(tree, command):
     checkout, scratch = tree.with_name("base"), tree.with_name("scratch")
-    with revision_builds.entered(tree, checkout):
+    revision = revision_builds.revision_of(tree, checkout, Home(scratch), scratch)
+    with revision_builds.entered(revision, revision_builds.Packages.NODE):
         builds.run(builds.in_shell(command, checkout, {}), scratch)
     return checkout
 

@@ -116,6 +116,11 @@ def until(deadline_s: float) -> Iterator[None]:
         _deadline_s.reset(token)
 
 
+def time_left_s() -> float:
+    """Return the seconds until the deadline of `until`, which are infinite outside its block."""
+    return max(_deadline_s.get() - time.monotonic(), 0)
+
+
 def log_of(build: Build, home: pathlib.Path) -> pathlib.Path:
     """Return the file with the output of a build's latest run."""
     return home / FOLDER / f"{corpus_name(build.name, f'{build.folder}/{build.name}')}.log"
@@ -128,8 +133,7 @@ def run(build: Build, home: pathlib.Path) -> str:
     """
     if "/" not in build.command[0]:
         require_program(build.command[0], f"building {build.name}", build.install)
-    left_s = max(_deadline_s.get() - time.monotonic(), 0)
-    build = dataclasses.replace(build, timeout_s=min(build.timeout_s, left_s))
+    build = dataclasses.replace(build, timeout_s=min(build.timeout_s, time_left_s()))
     log = log_of(build, home)
     try:
         log.parent.mkdir(parents=True, exist_ok=True)

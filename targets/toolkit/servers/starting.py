@@ -41,6 +41,23 @@ _DENIED: Final = re.compile(
 )
 _DENIED_CONNECTION: Final = re.compile(r"(?i)connect.*permission denied")
 _EXCEPTION: Final = re.compile(r"Traceback \(most recent call last\):\n(?: .*\n)+((?:.+\n?){1,3})")
+_EXPLANATIONS: Final = tuple(
+    re.compile(pattern, re.MULTILINE)
+    for pattern in (
+        r"^ *\^+\n\n(?P<line>[\w\[].+)(?=(?:\n.*)*\nNode\.js v)",  # an uncaught error
+        r"^\w*Error(?: \[\w+\])?: .+(?=\n(?:.*\n){0,20}? +at )",  # one that the code prints
+        r"^(?:panic|fatal error): .+",  # Go
+        r"^thread .* (?P<line>panicked at .+\n.+)",  # Rust
+        r"^ *\^+\n\n?(?P<line>\w*Error\b.*: .+)",  # a syntax error in Python or JavaScript
+        r"^ *\^+\n(?P<line>.+)\n\(Use `node --trace-uncaught",  # a thrown value without a stack
+        r"^.*\berror TS\d+: .+|^\S+\.go:\d+:\d+: .+",  # the compilers of TypeScript and Go
+        r"^npm (?:error|ERR!) (?!(?:code|errno|syscall|path|command|Lifecycle)\b)\S.+",
+        r"^\W*ERR_PNPM_.+|^error (?!Command failed).+",  # pnpm and Yarn
+        r"^error(?:\[\w+\])?: .+(?:\n\nCaused by:\n.+)?",  # Cargo
+    )
+)
+"""The lines that explain a failure and that further output follows."""
+_COLOUR: Final = re.compile(r"\x1b\[[\d;]*[mK]")
 SHOWN_CHARACTERS: Final = 400
 
 
@@ -106,9 +123,13 @@ def complete(
 
 
 def last_words(output: str) -> str:
-    """Return the exception of the last Python traceback, or else the last lines, as one line."""
+    """Return the error with which a process has ended, or else its last lines, as one line."""
+    output = _COLOUR.sub("", output)
     if exceptions := _EXCEPTION.findall(output):
         return " ".join(exceptions[-1].split())[:SHOWN_CHARACTERS]
+    for pattern in _EXPLANATIONS:
+        if found := pattern.search(output):
+            return " ".join(found[found.lastgroup or 0].split())[:SHOWN_CHARACTERS]
     return " ".join(" ".join(output.strip().splitlines()[-3:]).split())[-SHOWN_CHARACTERS:]
 
 

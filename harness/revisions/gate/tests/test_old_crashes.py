@@ -366,16 +366,6 @@ def test_a_mark_tolerates_only_the_values_that_fail_on_the_base(tmp_path):
     assert_new(gate(farm, "test_rows.py"), "passes on the base: text='c,d'")
 
 
-@pytest.mark.integration
-def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
-    library = "import packaging.version\n\ndef parse(text):\n    packaging.version.Version(text)\n"
-    farm = committed(tmp_path, FLAT | {"rows.py": library, "requirements.txt": "packaging>=1\n"})
-    append(farm.project / "requirements.txt", "click\n")
-    assert_old(gate(farm))
-    edit(farm.project / "requirements.txt", ">=1", ">=2")
-    assert_new(gate(farm), "it fails in packaging")
-
-
 def gate_in_clone(tmp_path: pathlib.Path, *options: str) -> Done:
     """Run the gate for the last commit of a clone that is made with these options."""
     origin = committed(tmp_path, FLAT).project

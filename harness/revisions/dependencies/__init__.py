@@ -1,0 +1,1 @@
+"""Gives the checkout of another revision the dependencies that it declares."""
