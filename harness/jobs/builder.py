@@ -85,6 +85,13 @@ def prepare_for_run(selected: Selected, home: pathlib.Path) -> Selected:
         return selected.with_settings(build_failure=str(error))
 
 
+def cargo_outputs(selected: Selected, home: pathlib.Path) -> dict[str, pathlib.Path]:
+    """Return the programs that Cargo has named during `prepare_for_run`, by their file names."""
+    build = own_build(selected)
+    outcome = _outcome(build._replace(file=""), home) if build else ""
+    return cargo_messages.executables(outcome) if isinstance(outcome, str) else {}
+
+
 def is_compiled_by_engine(selected: Selected) -> bool:
     """Return whether a subject is a native fuzz target, for which its engine has a build step."""
     return engine_of(selected.check).prepare is not None

@@ -50,6 +50,7 @@ class Job:
     """The file with the recorded calls of the project's tests, if the job learns from them."""
     deadline_s: float = NO_DEADLINE
     focus: str = ""
+    loaded_files: str = ""
     comparison: str = ""
     """See `Spec`."""
     learned: Contract = dataclasses.field(default_factory=Contract)
@@ -243,6 +244,7 @@ class Job:
             recording=self.recording,
             deadline_s=self.deadline_s,
             focus=self.focus,
+            loaded_files=self.loaded_files,
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
             memory_limit=memory_limit,

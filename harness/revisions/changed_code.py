@@ -73,17 +73,25 @@ class ChangedCode:
         hunks = [hunk for hunk in self.change.hunks if hunk.file == file]
         return (bool(hunks) or file in self._sources) and all(hunk.points for hunk in hunks)
 
-    def items(self, results: Results, imported: Collection[pathlib.Path]) -> Iterator[Item]:
+    def items(
+        self,
+        results: Results,
+        imported: Collection[pathlib.Path],
+        decided: Mapping[pathlib.Path, Item] | None = None,
+    ) -> Iterator[Item]:
         """Yield the account of the changed files and statements.
 
-        `imported` are the modules that were seen to import without an error.
+        `imported` are the modules that were seen to import without an error. `decided` has the
+        items of the files for which there is better evidence.
         """
         reached = {self.change.focus.points[index] for index in results.statements}
         for file, entry in self.entries.items():
             users = [choice for choice in self._choices if file in choice.files]
             ran = [choice.name for choice in users if not results.jobs.isdisjoint(choice.jobs)]
             name = os.path.relpath(file)
-            if shown := self._evidence(file, reached, ran, is_imported=file in imported):
+            if decided and file in decided and (ran or decided[file]["exit_code"]):
+                yield decided[file]
+            elif shown := self._evidence(file, reached, ran, is_imported=file in imported):
                 yield was_tested(Owed.FILE, name, shown)
             else:
                 yield not_tested(Owed.FILE, name, _reason(entry, bool(users), bool(ran)))

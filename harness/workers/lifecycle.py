@@ -52,6 +52,7 @@ from fuzzfarm.targets.support import bytecode, operation_reports
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 from fuzzfarm.targets.toolkit.kinds import spelled
+from fuzzfarm.targets.toolkit.servers import loaded_files
 from fuzzfarm.targets.toolkit.world import hang_detection
 
 if TYPE_CHECKING:
@@ -156,7 +157,8 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """
     write_faults(spec)
     import_time.connect(channel)  # a backend or a setup may take longer than an import
-    confinement.begin_loading(spec)
+    confinement.begin_loading(spec, spec.loaded_files)
+    loaded_files.log = spec.loaded_files
     native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)
     if spec.focus:

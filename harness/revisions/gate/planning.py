@@ -20,6 +20,7 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps, stale_binaries
 from fuzzfarm.harness.revisions.import_graph import ImportGraph
 from fuzzfarm.harness.revisions.interfaces import ImportResults
+from fuzzfarm.harness.revisions.provenance.changed_sources import ChangedSources
 from fuzzfarm.harness.revisions.versions import Base, Pair
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
@@ -93,6 +94,7 @@ class Gate:
             [job.selected for job in jobs], self._registry.found.values(), self._changes
         )
         code = ChangedCode(self._changes, choices)
+        sources = ChangedSources(self._changes, jobs, home)
         self.added = frozenset(job.name for job in added)
         choices = [self._narrowed(choice, code) for choice in choices]
         resting = frozenset(name for choice in choices if not choice.runs for name in choice.jobs)
@@ -124,12 +126,13 @@ class Gate:
             yield from lost_tests.items(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs
-            for item in code.items(results, imports.imported):
+            for item in code.items(results, imports.imported, sources.items(results.jobs)):
                 if is_untested and item["kind"] == Owed.FILE and not item["tested"]:
                     item["exit_code"] = NOT_TESTED
                 yield item
 
-        plan = Plan(home, self._prepared(jobs, resting, code, home), options, conclude=conclude)
+        prepared = self._prepared([*map(sources.observed, jobs)], resting, code, home)
+        plan = Plan(home, prepared, options, conclude=conclude)
         plan = planning.with_project(plan, self._registry, is_whole=not self._named, is_strict=True)
         files = tuple(str(file.relative_to(self._changes.root)) for file in self._changes.files)
         opening: list[Event] = [Compared(self._changes.base, files, self._changes.unknown)]

@@ -59,6 +59,8 @@ class Spec:
     """The file with the recorded calls of the project's tests, or empty if there is none."""
     focus: str = ""
     """The file that describes the changed lines towards which the search steers, or empty."""
+    loaded_files: str = ""
+    """The file in which a worker lists what its servers and programs have loaded, or empty."""
     comparison: str = ""
     """The folder of a `fuzz diff`, or empty; see `comparisons`."""
     farm: tuple[str, ...] = ()

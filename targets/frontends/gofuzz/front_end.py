@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import functools
 import os
 import pathlib
 import shlex
-import subprocess
-from typing import Final
 
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.gofuzz.source import files_with, skipping_source
-from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.user_code import located, split_options
+from fuzzfarm.targets.toolkit.binaries import go_sources
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
 from fuzzfarm.targets.toolkit.kinds import Described
-
-_LIST_TIMEOUT_S: Final = deadlines.scaled(120.0)
 
 
 class GoPackages(FrontEnd):
@@ -42,7 +37,7 @@ class GoPackages(FrontEnd):
         package = pathlib.Path(GoSettings.of(described.settings).folder).resolve()
         if file.name.endswith("_test.go"):
             return file.parent == package
-        folders = _dependencies(package)
+        folders = {source.parent for source in go_sources.of_package(package, "-test", ".")}
         return not folders or file.parent in folders
 
     def skipping_source(self, described: Described) -> str:
@@ -67,20 +62,3 @@ class GoPackages(FrontEnd):
     def show_input(self, data: bytes) -> str | None:
         """Return the arguments in a corpus file as Go code."""
         return values.show(data)
-
-
-@functools.cache
-def _dependencies(package: pathlib.Path) -> set[pathlib.Path]:
-    """Return the folders of the packages that a package's tests import, or none if go fails."""
-    try:
-        done = subprocess.run(
-            ["go", "list", "-deps", "-test", "-f", "{{.Dir}}", "."],
-            cwd=package,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=_LIST_TIMEOUT_S,
-            check=True,
-        )
-    except (OSError, subprocess.SubprocessError):
-        return set()
-    return {pathlib.Path(os.fsdecode(line)).resolve() for line in done.stdout.splitlines()}

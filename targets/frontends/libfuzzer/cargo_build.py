@@ -75,7 +75,8 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
             f"{portable(folder.path / MANIFEST)} {content.USES_LIBAFL}: replace the dependency "
             'libafl_libfuzzer with `libfuzzer-sys = "0.4"`'
         )
-    return selected.with_settings(binary=str(path), environment=_OPTIONS, compiled=_sources(path))
+    compiled = cargo_messages.sources(path)
+    return selected.with_settings(binary=str(path), environment=_OPTIONS, compiled=compiled)
 
 
 def toolchain_of(selected: Selected, home: pathlib.Path) -> Toolchain:
@@ -221,15 +222,3 @@ def _variables(plan: _Plan) -> dict[str, str]:
     if plan.uses_cargo_fuzz:
         return {**variables, "RUSTFLAGS": " ".join(plan.flags)}
     return {**variables, ENCODED: SEPARATOR.join((*_FLAGS, *sanitizer, *plan.flags))}
-
-
-def _sources(binary: pathlib.Path) -> list[str]:
-    """Return the project's files that went into a binary, from cargo's dependency file."""
-    try:
-        rule = os.fsdecode(binary.with_name(f"{binary.name}.d").read_bytes())
-    except OSError:
-        return []
-    words = re.findall(r"(?:\\ |\S)+", rule.partition(": ")[2])
-    paths = [word.replace("\\ ", " ") for word in words]
-    # With the setting build.dep-info-basedir, the paths are relative to an unknown folder.
-    return paths if all(path.startswith("/") for path in paths) else []

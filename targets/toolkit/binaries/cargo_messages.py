@@ -1,9 +1,11 @@
-"""Reads the JSON messages that Cargo prints with `--message-format=json…`."""
+"""Reads Cargo's dependency files, and the messages that it prints with `--message-format=json…`."""
 
 from __future__ import annotations
 
 import json
+import os
 import pathlib
+import re
 from typing import Any
 
 
@@ -16,6 +18,18 @@ def executables(output: str) -> dict[str, pathlib.Path]:
     messages = filter(None, map(_message, output.splitlines()))
     paths = [pathlib.Path(each["executable"]) for each in messages if each.get("executable")]
     return {path.name: path for path in paths}
+
+
+def sources(binary: pathlib.Path) -> list[str]:
+    """Return the project's files that went into a binary, from Cargo's dependency file."""
+    try:
+        rule = os.fsdecode(binary.with_name(f"{binary.name}.d").read_bytes())
+    except OSError:
+        return []
+    words = re.findall(r"(?:\\ |\S)+", rule.partition(": ")[2])
+    paths = [word.replace("\\ ", " ") for word in words]
+    # With the setting build.dep-info-basedir, the paths are relative to an unknown folder.
+    return paths if all(path.startswith("/") for path in paths) else []
 
 
 def as_text(output: str) -> str:

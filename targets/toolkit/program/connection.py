@@ -17,7 +17,7 @@ from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.program import languages, wire
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash, ProgramError
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
-from fuzzfarm.targets.toolkit.servers import failures, reports, starting
+from fuzzfarm.targets.toolkit.servers import failures, loaded_files, reports, starting
 from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import coverage_for
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -92,6 +92,7 @@ class Connection:
         except wire.MalformedError as error:
             raise self._not_started(f"its first line {error}: see {languages.PAGE}") from None
         self.pid = self._answering()
+        loaded_files.note_executables(self._tree)
         if self._coverage is not None:
             self._coverage.attach(self.pid)
             if self._coverage.kind:

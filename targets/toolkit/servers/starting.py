@@ -15,7 +15,7 @@ from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.user_code import relocated
-from fuzzfarm.targets.toolkit.servers import private_files
+from fuzzfarm.targets.toolkit.servers import loaded_files, private_files
 from fuzzfarm.targets.toolkit.servers.observation import Observed
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 from fuzzfarm.targets.toolkit.world.process import TRIES, StartError, free_port, listens
@@ -97,6 +97,7 @@ def start(
         if _await_ready(tree, settings.start_seconds, ready, port):
             observed = Observed(tree, port, logs)
             if tree.exit_code() is None and (observed.listeners or not _is_taken(logs, begins)):
+                loaded_files.note_executables(tree)
                 return observed
         problem = explained(tree, settings, _output(logs, begins))
         tree.kill()
@@ -145,6 +146,7 @@ def spawn(
     variables = {**_DEFAULTS, **os.environ, **additional}
     for name, options in _SANITIZERS.items():
         variables[name] = ":".join(filter(None, (options, variables.get(name), _REQUIRED)))
+    variables |= loaded_files.variables(command, variables)
     if settings.project and private_files.are_needed():
         variables |= private_files.variables(id(tree), variables)
     own_logs = [log] if settings.log.startswith("{dir}") and log else []

@@ -10,7 +10,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes.tree import ProcessTree
-from fuzzfarm.targets.toolkit.servers import failures, reports, starting
+from fuzzfarm.targets.toolkit.servers import failures, loaded_files, reports, starting
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 Launch = tuple[Sequence[str], Mapping[str, str]]
@@ -46,6 +46,7 @@ class Program:
     def kill(self) -> None:
         """End the command and its descendants."""
         self.is_started = False
+        loaded_files.note_executables(self.tree)
         self.tree.kill()
 
     def has_ended(self) -> bool:

@@ -1,0 +1,210 @@
+"""Traces the scripts that Node.js has loaded back to their sources, and finds the stale ones.
+
+A source map names a script's sources, and often has their text. Without one, the script's tokens
+are compared with those of the source before and after the change, because most survive a compiler.
+"""
+
+from __future__ import annotations
+
+import base64
+import collections
+import enum
+import functools
+import json
+import pathlib
+import re
+import urllib.parse
+from collections.abc import Collection, Sequence
+from typing import Final
+
+OUTPUTS: Final = frozenset((".js", ".mjs", ".cjs"))
+"""The suffixes that a generated script may have."""
+SUFFIXES: Final = OUTPUTS | {".jsx", ".ts", ".mts", ".cts", ".tsx"}
+_RUN_LENGTH: Final = 4
+"""The number of consecutive tokens that are compared at a time."""
+_CONCLUSIVE_RUNS: Final = 6
+"""The number of runs that three tokens are part of. Inlining a constant can restore fewer."""
+_STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
+_STRING_OR_COMMENT: Final = re.compile(rf"({_STRING}|\\.)|//[^\n]*|/\*.*?\*/", re.DOTALL)
+_TOKEN: Final = re.compile(r"[\w$]+|[^\s(){},;'\"`]")
+"""A word or an operator. Compilers and formatters add and remove the other characters."""
+_DECLARATIONS: Final = frozenset(("const", "let", "var", "export"))
+"""The keywords that a compiler replaces for an older runtime, or in a bundle."""
+_PHRASE: Final = re.compile(r"(?!use strict)[A-Za-z]{2,}(?: [A-Za-z]{2,})+")
+_TYPE_EXPORT: Final = re.compile(r"\bexport\s+(?:type|interface|declare)\b")
+_VALUE: Final = re.compile(r"\b(?:export|function|class|const|let|var|enum)\b")
+_MAP_COMMENT: Final = re.compile(r"^//[#@] sourceMappingURL=(\S+)\s*\Z", re.MULTILINE)
+
+_Runs = set[tuple[str, ...]]
+
+
+class Freshness(enum.Enum):
+    """The relation of something that has run to a changed source."""
+
+    CURRENT = enum.auto()
+    STALE = enum.auto()
+    UNKNOWN = enum.auto()
+
+
+class Code:
+    """One version of a file in JavaScript or TypeScript."""
+
+    def __init__(self, text: str) -> None:
+        self.text = _STRING_OR_COMMENT.sub(lambda found: found[1] or " ", text)
+        """The text without its comments."""
+
+    def equals(self, other: Code) -> bool:
+        """Return whether two versions differ only in their comments and layout."""
+        return self.text.split() == other.text.split()
+
+    @functools.cached_property
+    def tokens(self) -> list[str]:
+        """The tokens that a compiler usually keeps."""
+        return [token for token in _TOKEN.findall(self.text) if token not in _DECLARATIONS]
+
+    @functools.cached_property
+    def runs(self) -> _Runs:
+        """All sequences of `_RUN_LENGTH` tokens."""
+        return set(zip(*(self.tokens[start:] for start in range(_RUN_LENGTH)), strict=False))
+
+    @functools.cached_property
+    def phrases(self) -> set[str]:
+        """The sequences of words in strings, which even a minifier keeps."""
+        return set(_PHRASE.findall("\n".join(re.findall(_STRING, self.text))))
+
+    @property
+    def has_only_types(self) -> bool:
+        """Whether the file exports types, and declares nothing that exists at run time."""
+        rest, count = _TYPE_EXPORT.subn("", self.text)
+        return not self.tokens or (count > 0 and not _VALUE.search(rest))
+
+
+class Source:
+    """A changed file, before and after the change."""
+
+    def __init__(self, path: pathlib.Path, before: bytes) -> None:
+        self.path = path
+        self.old = Code(before.decode(errors="replace"))
+        self.new = Code(_text_of(path))
+
+
+class Script:
+    """A file that Node.js has loaded. `unignored` are the files that Git does not ignore."""
+
+    def __init__(self, path: pathlib.Path, unignored: Collection[pathlib.Path]) -> None:
+        self.path = path
+        self._text = _text_of(path)
+        self._unignored = unignored
+        self._mapped = _mapped_sources(path, self._text)
+        # A bundle's map may only lead to the output of another compiler.
+        own = [file for file in self._mapped if "node_modules" not in file.parts]
+        self._has_whole_map = bool(own) and all(file in unignored for file in own)
+
+    @functools.cached_property
+    def code(self) -> Code:
+        """The content of the file."""
+        return Code(self._text)
+
+    def is_made_from(self, source: Source) -> bool:
+        """Return whether the script was generated from some version of a source."""
+        if source.path in self._mapped:
+            return True
+        if self._has_whole_map:
+            return False
+        runs = source.old.runs | source.new.runs
+        if not self._resembles(source, runs):
+            return False
+        # A project may have two variants of a file, of which the script is the unchanged one.
+        stems = (self.path.stem, source.path.stem)
+        namesakes = {file for file in self._unignored if file.stem in stems}
+        others = namesakes - {self.path, source.path}
+        variants = (Code(_text_of(file)) for file in others if file.suffix in SUFFIXES)
+        shared = runs & self.code.runs
+        return not (shared and any(shared <= variant.runs for variant in variants))
+
+    def _resembles(self, source: Source, runs: _Runs) -> bool:
+        is_ignored = self.path not in self._unignored
+        may_be_output = is_ignored or source.path.suffix not in OUTPUTS
+        if may_be_output and source.path.stem == self.path.stem:
+            # Most of a source may be types, and most of a script may be the compiler's helpers.
+            overlap = max(_share(runs, self.code.runs), _share(self.code.runs, runs))
+            return overlap >= 0.3 or self._bundles(source.old) or self._bundles(source.new)
+        return is_ignored and (self._bundles(source.old) or self._bundles(source.new))
+
+    def _bundles(self, code: Code) -> bool:
+        if len(code.runs) >= _CONCLUSIVE_RUNS and _share(code.runs, self.code.runs) >= 0.5:
+            return True
+        return _share(code.phrases, self.code.phrases) >= 0.8
+
+    def freshness(
+        self, source: Source, changed: Sequence[Source], *, is_older: bool, was_built: bool
+    ) -> Freshness:
+        """Judge a script that is made from a source, which is one of the `changed` ones.
+
+        Times alone prove little. A build may leave an output alone that it would not change, and a
+        cache or a checkout may give a stale file a new time.
+        """
+        if source.old.equals(source.new):
+            return Freshness.CURRENT
+        if source.old.has_only_types and source.new.has_only_types:
+            return Freshness.UNKNOWN
+        if (embedded := self._mapped.get(source.path)) is not None:
+            if Code(embedded).equals(source.new):
+                return Freshness.CURRENT
+            if Code(embedded).equals(source.old):
+                return Freshness.STALE
+        added = source.new.runs - source.old.runs
+        # Code that has moved to another source is still part of a bundle.
+        outdated = (source.old.runs & self.code.runs).difference(*(one.new.runs for one in changed))
+        if is_older and not was_built:
+            is_complete = bool(added) and added <= self.code.runs and not outdated
+            return Freshness.CURRENT if is_complete else Freshness.STALE
+        if not added.isdisjoint(self.code.runs):
+            return Freshness.CURRENT
+        if is_older:
+            return Freshness.STALE if outdated else Freshness.UNKNOWN
+        # A new type annotation also separates tokens that stay together in the script.
+        removed = collections.Counter(source.old.tokens) - collections.Counter(source.new.tokens)
+        count = sum(any(token in removed for token in run) for run in outdated)
+        if count >= _CONCLUSIVE_RUNS:
+            return Freshness.STALE
+        return Freshness.UNKNOWN if count else Freshness.CURRENT
+
+
+def _share(part: Collection[object], whole: Collection[object]) -> float:
+    return sum(member in whole for member in part) / max(len(part), 1)
+
+
+def _text_of(path: pathlib.Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8-sig", errors="replace")
+    except OSError:
+        return ""
+
+
+def _mapped_sources(script: pathlib.Path, text: str) -> dict[pathlib.Path, str | None]:
+    """Return the existing files that a script's source map names, with the text that it embeds."""
+    comment = _MAP_COMMENT.search(text)
+    url = urllib.parse.unquote(comment[1]) if comment else f"{script.name}.map"
+    file = script if url.startswith("data:") else script.parent / url
+    found: dict[pathlib.Path, str | None] = {}
+    try:
+        record = json.loads(
+            base64.b64decode(url.partition(",")[2]) if file is script else _text_of(file)
+        )
+        contents = dict(enumerate(record.get("sourcesContent") or ()))
+        for index, name in enumerate(record["sources"]):
+            if path := _located(name or "", record.get("sourceRoot") or "", file):
+                content = contents.get(index)
+                found[path] = content if isinstance(content, str) else None
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return {}
+    return found
+
+
+def _located(name: str, source_root: str, source_map: pathlib.Path) -> pathlib.Path | None:
+    """Return the file for a name in a map. webpack's names start at a folder that it leaves out."""
+    name = re.sub(r"^webpack://[^.]*/(?=\.)|^file://", "", name)
+    candidates = [source_map.parent / source_root / name]
+    candidates += (folder / name for folder in source_map.parents)
+    return next((path.resolve() for path in candidates if path.is_file()), None)
