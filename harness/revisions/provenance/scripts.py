@@ -24,12 +24,16 @@ _RUN_LENGTH: Final = 4
 """The number of consecutive tokens that are compared at a time."""
 _CONCLUSIVE_RUNS: Final = 6
 """The number of runs that three tokens are part of. Inlining a constant can restore fewer."""
+_SIMILAR: Final = 0.3
+"""The share of some code's runs that even a compiler with many types to remove leaves intact."""
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _STRING_OR_COMMENT: Final = re.compile(rf"({_STRING}|\\.)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _TOKEN: Final = re.compile(r"[\w$]+|[^\s(){},;'\"`]")
 """A word or an operator. Compilers and formatters add and remove the other characters."""
 _DECLARATIONS: Final = frozenset(("const", "let", "var", "export"))
 """The keywords that a compiler replaces for an older runtime, or in a bundle."""
+_STATEMENTS: Final = frozenset(("if", "return", "throw", "await", "for", "while", "case"))
+"""Keywords that are no part of a type."""
 _PHRASE: Final = re.compile(r"(?!use strict)[A-Za-z]{2,}(?: [A-Za-z]{2,})+")
 _TYPE_EXPORT: Final = re.compile(r"\bexport\s+(?:type|interface|declare)\b")
 _VALUE: Final = re.compile(r"\b(?:export|function|class|const|let|var|enum)\b")
@@ -61,6 +65,11 @@ class Code:
     def tokens(self) -> list[str]:
         """The tokens that a compiler usually keeps."""
         return [token for token in _TOKEN.findall(self.text) if token not in _DECLARATIONS]
+
+    @functools.cached_property
+    def counts(self) -> collections.Counter[str]:
+        """The number of occurrences of each token."""
+        return collections.Counter(self.tokens)
 
     @functools.cached_property
     def runs(self) -> _Runs:
@@ -128,7 +137,7 @@ class Script:
         if may_be_output and source.path.stem == self.path.stem:
             # Most of a source may be types, and most of a script may be the compiler's helpers.
             overlap = max(_share(runs, self.code.runs), _share(self.code.runs, runs))
-            return overlap >= 0.3 or self._bundles(source.old) or self._bundles(source.new)
+            return overlap >= _SIMILAR or self._bundles(source.old) or self._bundles(source.new)
         return is_ignored and (self._bundles(source.old) or self._bundles(source.new))
 
     def _bundles(self, code: Code) -> bool:
@@ -153,22 +162,24 @@ class Script:
                 return Freshness.CURRENT
             if Code(embedded).equals(source.old):
                 return Freshness.STALE
-        added = source.new.runs - source.old.runs
-        # Code that has moved to another source is still part of a bundle.
-        outdated = (source.old.runs & self.code.runs).difference(*(one.new.runs for one in changed))
+        # Code that has moved between two sources is in either version of a bundle.
+        added = source.new.runs.difference(*(one.old.runs for one in changed))
+        dropped = source.old.runs.difference(*(one.new.runs for one in changed))
+        outdated = dropped & self.code.runs
+        new_share, old_share = _share(added, self.code.runs), _share(dropped, self.code.runs)
         if is_older and not was_built:
-            is_complete = bool(added) and added <= self.code.runs and not outdated
-            return Freshness.CURRENT if is_complete else Freshness.STALE
-        if not added.isdisjoint(self.code.runs):
-            return Freshness.CURRENT
-        if is_older:
-            return Freshness.STALE if outdated else Freshness.UNKNOWN
+            return Freshness.CURRENT if new_share == 1 and not outdated else Freshness.STALE
+        if old_share <= 2 * new_share:
+            return Freshness.UNKNOWN if is_older and new_share < _SIMILAR else Freshness.CURRENT
         # A new type annotation also separates tokens that stay together in the script.
-        removed = collections.Counter(source.old.tokens) - collections.Counter(source.new.tokens)
-        count = sum(any(token in removed for token in run) for run in outdated)
-        if count >= _CONCLUSIVE_RUNS:
-            return Freshness.STALE
-        return Freshness.UNKNOWN if count else Freshness.CURRENT
+        removed = source.old.counts - source.new.counts
+        leftovers = sum(any(token in removed for token in run) for run in outdated)
+        if is_older:
+            lacks_statement = not _STATEMENTS.isdisjoint(source.new.counts - source.old.counts)
+            is_conclusive = leftovers > 0 or lacks_statement
+        else:
+            is_conclusive = leftovers >= _CONCLUSIVE_RUNS
+        return Freshness.STALE if is_conclusive and old_share >= _SIMILAR else Freshness.UNKNOWN
 
 
 def _share(part: Collection[object], whole: Collection[object]) -> float:
