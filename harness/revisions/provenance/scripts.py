@@ -34,6 +34,10 @@ _DECLARATIONS: Final = frozenset(("const", "let", "var", "export"))
 """The keywords that a compiler replaces for an older runtime, or in a bundle."""
 _STATEMENTS: Final = frozenset(("if", "return", "throw", "await", "for", "while", "case"))
 """Keywords that are no part of a type."""
+_TYPING: Final = frozenset(
+    (*":<?!|", "as", "satisfies", "type", "interface", "implements", "private", "readonly")
+)
+"""Tokens of which a change that only adds types usually has one."""
 _PHRASE: Final = re.compile(r"(?!use strict)[A-Za-z]{2,}(?: [A-Za-z]{2,})+")
 _TYPE_EXPORT: Final = re.compile(r"\bexport\s+(?:type|interface|declare)\b")
 _VALUE: Final = re.compile(r"\b(?:export|function|class|const|let|var|enum)\b")
@@ -175,8 +179,9 @@ class Script:
         removed = source.old.counts - source.new.counts
         leftovers = sum(any(token in removed for token in run) for run in outdated)
         if is_older:
-            lacks_statement = not _STATEMENTS.isdisjoint(source.new.counts - source.old.counts)
-            is_conclusive = leftovers > 0 or lacks_statement
+            inserted = source.new.counts - source.old.counts
+            may_be_types = _STATEMENTS.isdisjoint(inserted) and not _TYPING.isdisjoint(inserted)
+            is_conclusive = leftovers > 0 or not may_be_types
         else:
             is_conclusive = leftovers >= _CONCLUSIVE_RUNS
         return Freshness.STALE if is_conclusive and old_share >= _SIMILAR else Freshness.UNKNOWN
