@@ -91,7 +91,7 @@ class ChangedSources:
             name = os.path.relpath(file)
             if file in stale:
                 reason = _stale_reason(selected, [path for one in stale for path in outputs[one]])
-                yield file, not_tested(Owed.FILE, name, f"{subject} {reason}", NOT_TESTED)
+                yield file, not_tested(Owed.FILE, name, reason, NOT_TESTED)
             elif Freshness.CURRENT in found.values():
                 evidence = f"{subject} ran with it; its lines are not traced"
                 yield file, was_tested(Owed.FILE, name, evidence)
@@ -171,7 +171,8 @@ def _is_stale(outputs: _Outputs) -> bool:
 
 def _stale_reason(selected: Selected, outputs: Sequence[pathlib.Path]) -> str:
     """Return one cause and fix for all stale files of a subject."""
-    cause = f"ran a stale {os.path.relpath(os.path.commonpath(outputs))}"
+    subject = short_form(_subject(selected))
+    cause = f"a job ran a stale {os.path.relpath(os.path.commonpath(outputs))}"
     if builder.own_build(selected) is None:
-        return f'{cause}: rebuild it, or add build = "COMMAND" to its settings'
-    return f"{cause}, which its `build` did not update: correct `build`"
+        return f"{cause}: rebuild it, or give {subject} a `build` command in the settings"
+    return f"{cause}: correct the `build` of {subject}, which did not update it"

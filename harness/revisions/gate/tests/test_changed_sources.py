@@ -77,16 +77,15 @@ def typescript_project(folder, settings):
 @pytest.mark.parametrize(
     ("build", "fix"),
     [
-        ("", ': rebuild it, or add build = "COMMAND" to its settings'),
-        ('build = "node --check compile.cjs"\n', ", which its `build` did not update"),
+        ("", "rebuild it, or give sql@program:program a `build` command in the settings"),
+        ('build = "node --check compile.cjs"\n', "correct the `build` of sql@program:program,"),
     ],
 )
 def test_a_stale_script_gives_no_verdict(tmp_path, build, fix):
     done = typescript_project(tmp_path, ENTRY + build).fuzz(*GATE)
     assert done.code == 3, done.stdout + done.stderr
     (line,) = (line for line in done.stdout.splitlines() if "stale" in line)
-    assert line.startswith("  not tested: src/digest.ts: sql@program")
-    assert f"ran a stale dist/digest.cjs{fix}" in line
+    assert line.startswith(f"  not tested: src/digest.ts: a job ran a stale dist/digest.cjs: {fix}")
 
 
 @pytest.mark.parametrize("build", ["", 'build = "node compile.cjs"\n'])
@@ -142,4 +141,4 @@ def test_a_build_that_misses_a_changed_source_gives_no_verdict(tmp_path):
     replace(farm.project / "keel.c", "a stray line", "another line")
     done = farm.fuzz(*GATE)
     assert done.code == 3, done.stdout + done.stderr
-    assert "ran a stale fuzz/bin/fuzz_sql, which its `build` did not update" in done.stdout
+    assert "ran a stale fuzz/bin/fuzz_sql: correct the `build`" in done.stdout
