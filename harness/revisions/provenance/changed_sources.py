@@ -24,6 +24,7 @@ from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.inventory import roles
 from fuzzfarm.targets.support.user_code import corpus_name
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries import elf
@@ -109,15 +110,26 @@ class ChangedSources:
         # Only the original of a copied program has Cargo's list of sources next to it.
         originals = builder.cargo_outputs(selected, self._home.root)
         is_always_built = bool(front_ends.compiler_of(selected.name))
+        is_never_built = not is_always_built and builder.own_build(selected) is None
         for path in loaded:
             original = originals.get(path.name, path)
-            if content := elf.read(original):
-                executable = Executable(original, content, self._root, self._unignored)
-                for file in self._files:
-                    if executable.is_made_from(file.resolve()):
-                        is_stale = _is_older(original, file) and not is_always_built
-                        outputs[file][path] = Freshness.STALE if is_stale else Freshness.CURRENT
+            if (content := elf.read(original)) is None:
+                continue
+            executable = Executable(original, content, self._root, self._unignored)
+            for file in self._files:
+                is_stale = _is_older(original, file) and not is_always_built
+                if executable.is_made_from(file.resolve()):
+                    outputs[file][path] = Freshness.STALE if is_stale else Freshness.CURRENT
+                elif (
+                    is_stale and is_never_built and executable.is_opaque and self._is_product(file)
+                ):
+                    outputs[file][path] = Freshness.STALE
         return outputs
+
+    def _is_product(self, file: pathlib.Path) -> bool:
+        """Return whether a file is a compiler's source, and does not look like a test."""
+        is_test = roles.suggests_tests(file.relative_to(self._changes.root).with_suffix(""))
+        return file.suffix in executables.SUFFIXES and not is_test
 
     def _in_scripts(
         self, selected: Selected, loaded: Sequence[pathlib.Path]

@@ -45,6 +45,12 @@ class Executable:
                 return True
         return False
 
+    @property
+    def is_opaque(self) -> bool:
+        """Whether it is a program of the project that was stripped of the names of its sources."""
+        is_own = self._elf.is_program and self.path.is_relative_to(self._root)
+        return is_own and not (self._listed or self._tables.strip(b"\0"))
+
     @functools.cached_property
     def _listed(self) -> set[pathlib.Path]:
         if by_cargo := cargo_messages.sources(self.path):

@@ -142,3 +142,17 @@ def test_a_build_that_misses_a_changed_source_gives_no_verdict(tmp_path):
     done = farm.fuzz(*GATE)
     assert done.code == 3, done.stdout + done.stderr
     assert "ran a stale fuzz/bin/fuzz_sql: correct the `build`" in done.stdout
+
+
+@pytest.mark.parametrize("flags", ["", "-s"])
+def test_a_binary_without_a_build_must_be_newer_than_its_source(tmp_path, flags):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_C)
+    entry = '[tool.fuzzfarm.subjects.sql]\ncommand = ["fuzz/bin/fuzz_sql"]\n'
+    write(farm, {"pyproject.toml": entry})
+    build = f"mkdir -p fuzz/bin && cc {flags} -I. -o fuzz/bin/fuzz_sql fuzz/fuzz_sql*.c"
+    subprocess.run(build, shell=True, cwd=farm.project, check=True)
+    commit(farm)
+    write(farm, {"tests/other.c": "int main(void) { return 0; }\n"})
+    assert changed_files(farm) == (0, set(), {"tests/other.c"})
+    replace(farm.project / "fuzz/fuzz_sql.c", "#include", "#define CHANGED\n#include")
+    assert changed_files(farm) == (3, set(), {"tests/other.c"})
