@@ -29,6 +29,12 @@ _NO_OFFER: Final = (
     "the settings would let such a run reach your servers: to get its command, remove "
     "`isolated = false` and `network = true` from [tool.fuzzfarm.sandbox]"
 )
+_OTHER_WAYS: Final = {
+    "rust": "the targets of cargo-fuzz, for any other function: begin with `cargo fuzz init`",
+    "go": "Go's fuzz tests, for any other function: write a `func FuzzName(f *testing.F)`",
+    "c": "libFuzzer binaries, for any other function: build one with `clang -fsanitize=fuzzer`",
+    "javascript": "any server in [tool.fuzzfarm.servers]: see `fuzz list api` and `fuzz list wire`",
+}
 BRIEF_LIMIT: Final = 15
 PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hypothesis tests)."
 
@@ -65,6 +71,9 @@ def command(
 
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
     project. Their source code is read, but never imported or called.
+
+    In Rust, Go, JavaScript, TypeScript and C, it lists the fuzz targets, and the code that may fit
+    a built-in target, with the `fuzz new` command for it.
 
     Functions that use the network, prompt the user, start processes or change files are listed
     separately, without a command. The suggested commands and entries are isolated, so that they
@@ -121,14 +130,26 @@ def _print_brief(brief: Brief, *, as_json: bool) -> None:
 
 @progress.phase("reading the source code")
 def _print_functions(package: str | None, limit: int, *, write: bool, as_json: bool) -> None:
-    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
+    from fuzzfarm.targets.discovery import other_languages
+    from fuzzfarm.targets.discovery.project_code import is_project
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, programs, ranking
+    from fuzzfarm.targets.support.user_code import project_root
 
-    sources = packages.sources_of(package)
+    is_folder = package is None or os.path.isdir(package)  # noqa: PTH112 - it never raises an error
+    folder = pathlib.Path(package or project_root()).resolve()
+    language = other_languages.language_at(folder) if is_folder else ""
+    fits = programs.fits(folder) if is_folder and (language or is_project(folder)) else []
+    try:
+        sources = packages.sources_of(package)
+    except FarmError:
+        if not (language or fits):
+            raise
+        sources = []
     harnesses = _harnesses(package)
-    if not sources and not harnesses:
+    if not (sources or harnesses or language or fits):
         raise FarmError(
-            "this folder has no Python packages or harnesses: run the command in your project, or "
-            "name a package, as in `fuzz suggest mylib`"
+            "this folder has no packages or harnesses: run the command in your project, or name a "
+            "package, as in `fuzz suggest mylib`"
         )
     safe, unsafe = ranking.best(ranking.rank(sources), limit)
     safe = [_isolated(suggestion) for suggestion in safe]
@@ -145,10 +166,14 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
         "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
         "harnesses": harnesses,
         "subjects": subjects,
+        "programs": [fit._asdict() for fit in fits[:limit]],
         "written": written,
         "written_subjects": saved,
     }
-    click.echo(json.dumps(record, indent=2) if as_json else _text(record, hint=not write))
+    if as_json:
+        click.echo(json.dumps(record, indent=2))
+    else:
+        click.echo(_text(record, "" if sources else language, hint=not write))
 
 
 def _isolated(suggestion: Suggestion) -> Suggestion:
@@ -245,7 +270,30 @@ def _next_steps(saved: Sequence[str]) -> list[str]:
     return [heading, *(f"  {save_command(target)}" for target in targets)]
 
 
-def _text(record: dict[str, Any], *, hint: bool) -> str:
+def _program_lines(programs: Sequence[dict[str, Any]]) -> list[str]:
+    lines = ["These look like subjects of built-in targets, which also find wrong answers."]
+    lines.append("Each command writes a small program, in which you fill in the calls:")
+    for program in programs:
+        lines += ["", f"  {program['command']}", *(f"      # {code}" for code in program["code"])]
+    return lines
+
+
+def _without_program_lines(language: str, *, has_harnesses: bool) -> list[str]:
+    lines = [
+        "Nothing here looks like a new subject for a built-in target. If you have one, run",
+        f"`fuzz new TARGET --language {language}`, where TARGET is:",
+        "  resp, mysql, wasm   a parser of the Redis or MySQL protocol, or of WebAssembly",
+        "  sql, path           a normalizer of SQL, or a resolver of URL paths",
+        "  kv, gossip          a key-value store or a cache, or a gossip node",
+        "  scheduler           a scheduler or a cron library",
+    ]
+    if not has_harnesses:
+        lines.append(f"`fuzz run` also runs {_OTHER_WAYS[language]}.")
+    return lines
+
+
+def _text(record: dict[str, Any], language: str, *, hint: bool) -> str:
+    """Return the output. `language` is that of a project without Python packages."""
     names = ", ".join(record["packages"])
     sections = (
         [["The whole public API:", *(f"  {it}" for it in record["whole"])]]
@@ -266,6 +314,10 @@ def _text(record: dict[str, Any], *, hint: bool) -> str:
     if record["unsafe"]:
         rows = (f"  {it['name']}: {it['reason']}" for it in record["unsafe"])
         sections.append(["Left out, because they are unsafe to call with arbitrary input:", *rows])
+    if record["programs"]:
+        sections.append(_program_lines(record["programs"]))
+    elif language:
+        sections.append(_without_program_lines(language, has_harnesses=bool(record["harnesses"])))
     if record["harnesses"]:
         sections.append(["Harnesses:", *(f"  {it['command']}" for it in record["harnesses"])])
     if hint and (record["suggestions"] or record["subjects"]):

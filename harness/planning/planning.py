@@ -21,6 +21,7 @@ from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS, RunReque
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.other_languages import language_at
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
@@ -44,6 +45,7 @@ from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import MIRROR
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 if TYPE_CHECKING:
@@ -368,6 +370,11 @@ def selected(
             raise NothingSelectedError(
                 f"nothing is selected, and the application {applications[0].name} has no entry: "
                 f"if it has an OpenAPI document, name it, or add it to [{TABLE}]"
+            )
+        if language := language_at(project_root()):
+            raise NothingSelectedError(
+                "nothing is selected, and this project has no fuzz targets yet: `fuzz suggest` "
+                f"shows what to test, and `fuzz new TARGET --language {language}` sets that up"
             )
         raise NothingSelectedError(
             "nothing is selected, and this project has no targets or packages: name a package "

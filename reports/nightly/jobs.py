@@ -129,7 +129,7 @@ def plan(registry: Registry, config: NightlySettings, scale: float = 1.0) -> lis
     if not (parts or broken or mistakes or config.select or config.report_only):
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
-            "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
+            "find code to test with `fuzz suggest`, create a target with `fuzz new NAME`, or "
             f'set select = ["resp"] in [{TABLE}]'
         )
     minutes = (config.minutes or MINUTES) * scale

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.discovery import default_subjects, requirements, server_subjects
+from fuzzfarm.targets.discovery.other_languages import language_at
 from fuzzfarm.targets.discovery.project_code import PartKind
 from fuzzfarm.targets.discovery.registry import FRONTENDS, Found
 from fuzzfarm.targets.discovery.selection import Selected
@@ -107,7 +108,10 @@ def _next_steps(targets: Sequence[Found]) -> Iterator[str]:
                 return
     taking = [found.name for found in targets if CODE in found.target.subjects]
     serving = [found.name for found in targets if server_subjects.takes_servers(found.target)]
-    if taking:
+    root = project_root()
+    if taking and (language := language_at(root)) and not Inventory(root).public_packages:
+        yield f"to test yours: fuzz new {taking[0]} --language {language} (see `fuzz suggest`)"
+    elif taking:
         command = default_subjects.save_command(f"{taking[0]}@MODULE:NAME")
         yield f"to test yours: {command} (see `fuzz suggest`)"
     elif serving:
