@@ -1,80 +1,55 @@
-"""Writes the program that offers code in another language to a built-in target."""
+"""Writes the user's part of the program that offers code in another language to a target."""
 
 from __future__ import annotations
 
 import dataclasses
-import importlib.resources
+import json
 import os
 import pathlib
 import shlex
-import textwrap
-from collections.abc import Callable, Mapping
-from typing import Final, NamedTuple
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final
 
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import content_of
-from fuzzfarm.targets.toolkit.program import languages, wire
-from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS, Interface, Kind, Operation
-from fuzzfarm.targets.toolkit.program.stand_ins import PARSERS_TIME_MS
+from fuzzfarm.targets.toolkit.program import layout
+from fuzzfarm.targets.toolkit.program.glue import cargo_files, generated
+from fuzzfarm.targets.toolkit.program.glue.rendering import rendered
+from fuzzfarm.targets.toolkit.program.operations import Interface
 
 FOLDER: Final = "fuzz"
 _BINARIES: Final = "bin"
-"""The folder below `FOLDER` for the programs of the languages that have no place of their own."""
-_COLUMNS: Final = 100
 _C_FLAGS: Final = "-g -O1 -fsanitize=address,undefined -fno-omit-frame-pointer -fno-inline -I."
+_MANAGERS: Final = {"pnpm-lock.yaml": "pnpm", "yarn.lock": "yarn"}
+_CRATE: Final = """[package]
+name = "{name}"
+version = "0.0.0"
+edition = "2021"
+publish = false
 
+[[bin]]
+name = "{name}"
+path = "main.rs"
 
-class Syntax(NamedTuple):
-    """The patterns with which a language declares and decodes each kind of argument."""
-
-    parameters: Mapping[Kind, str]
-    arguments: Mapping[Kind, str]
-
-
-def _by_kind(text: str, data: str, number: str, texts: str) -> dict[Kind, str]:
-    numbers = dict.fromkeys((Kind.NUMBER, Kind.TIME), number)
-    return {Kind.TEXT: text, Kind.BYTES: data, Kind.TEXTS: texts, **numbers}
-
-
-_SYNTAX: Final = {
-    "rust": Syntax(
-        _by_kind("{}: &str", "{}: &[u8]", "{}: i64", "{}: &[&str]"),
-        _by_kind("&text_in(words[{}])", "&bytes_in(words[{}])", "number_in(words[{}])", "&texts"),
-    ),
-    "go": Syntax(
-        _by_kind("{} string", "{} []byte", "{} int64", "{} []string"),
-        _by_kind(
-            "textIn(words[{}])", "bytesIn(words[{}])", "numberIn(words[{}])", "textsIn(words[{}:])"
-        ),
-    ),
-    "c": Syntax(
-        _by_kind("fuzz_data {}", "fuzz_data {}", "int64_t {}", "fuzz_data *{}, size_t count"),
-        _by_kind(
-            "arguments[{}]", "arguments[{}]", "atoll(words[{}])", "arguments + {0}, count - {0}"
-        ),
-    ),
-    "javascript": Syntax(
-        _by_kind("{}", "{}", "{}", "{}"),
-        _by_kind(
-            "textIn(words[{}])",
-            "bytesIn(words[{}])",
-            "Number(words[{}])",
-            "words.slice({}).map(textIn)",
-        ),
-    ),
-}
+[dependencies]
+{dependencies}
+# As a workspace of its own, this crate stays out of the project's builds, tests and lints.
+[workspace]
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Glue:
-    """The files of one program, and the entry of the settings that builds and runs it."""
+    """The user's files of one program, and the entry of the settings that builds and runs it."""
 
+    folder: pathlib.Path
+    """The folder `FOLDER`, which has all of the program's files."""
     files: Mapping[pathlib.Path, str]
     """The content of each file. The user fills in the first."""
     entry: Mapping[str, object]
-    ignored: pathlib.Path | None = None
-    """The folder of the built program, unless the language's own tools keep that out of Git."""
+    ignored: Sequence[pathlib.Path]
+    """The generated and the built files, which Git must not have."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -89,6 +64,17 @@ class _Request:
 
     def relative(self, path: pathlib.Path) -> str:
         return os.path.relpath(path, self.project)
+
+    def inside(self, folder: pathlib.Path, command: str) -> str:
+        """Return a shell command that runs in a folder."""
+        if folder == self.project:
+            return command
+        return f"cd {shlex.quote(self.relative(folder))} && {command}"
+
+    def calls(self, **values: object) -> str:
+        """Return the text of the user's file."""
+        values |= {"target": self.target, "name": self.name}
+        return rendered(f"{self.language}_calls", self.language, self.interface, **values)
 
 
 def settings_folder(here: pathlib.Path) -> pathlib.Path:
@@ -106,7 +92,10 @@ def planned(
     project: pathlib.Path,
 ) -> Glue:
     """Return the glue for the code in the folder `here`. Raise FarmError if it has no place."""
-    return _LAYOUTS[language](_Request(target, interface, language, name, here, project))
+    request = _Request(target, interface, language, name, here, project)
+    glue = _LAYOUTS[language](request)
+    calls = next(iter(glue.files))
+    return dataclasses.replace(glue, entry={**glue.entry, "glue": request.relative(calls)})
 
 
 def write(glue: Glue) -> None:
@@ -118,17 +107,15 @@ def write(glue: Glue) -> None:
         for file, text in glue.files.items():
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text, encoding="utf-8")
-        if glue.ignored is not None:
-            _ignore(glue.ignored)
+        for path in glue.ignored:
+            _ignore(glue.folder / ".gitignore", f"/{path.relative_to(glue.folder)}".encode())
     except OSError as error:
         raise FarmError(
             f"{error.filename} cannot be written: {error.strerror}: correct that"
         ) from error
 
 
-def _ignore(folder: pathlib.Path) -> None:
-    file = folder.with_name(".gitignore")
-    line = f"/{folder.name}/".encode()
+def _ignore(file: pathlib.Path, line: bytes) -> None:
     content = file.read_bytes() if file.exists() else b""
     if line not in content.splitlines():
         if content and not content.endswith(b"\n"):
@@ -137,60 +124,102 @@ def _ignore(folder: pathlib.Path) -> None:
 
 
 def _rust(request: _Request) -> Glue:
-    crate = _folder_with("Cargo.toml", request.here, "crate", "cargo init --lib")
-    if "package" not in content_of(crate / "Cargo.toml"):
+    crate = _folder_with(cargo_files.MANIFEST, request.here, "crate", "cargo init --lib")
+    manifest = crate / cargo_files.MANIFEST
+    if "package" not in content_of(manifest):
         raise FarmError(
-            f"{os.path.relpath(crate / 'Cargo.toml')} is only a workspace: run this command in the "
-            "folder of the crate with your code"
+            f"{os.path.relpath(manifest)} is only a workspace: run this command in the folder of "
+            "the crate with your code"
         )
-    words = ["cargo", "build", "--example", request.name]
-    if crate != request.project:
-        words += ("--manifest-path", request.relative(crate / "Cargo.toml"))
-    # Otherwise the place of the program would depend on the workspace and the user's variables.
-    words += ("--target-dir", "target")
-    file = crate / "examples" / f"{request.name}.rs"
-    entry = {"command": [f"target/debug/examples/{request.name}"], "build": shlex.join(words)}
-    return Glue({file: _rendered("rust", request, file)}, entry)
+    dependencies = f'{content_of(manifest)["package"].get("name")} = {{ path = "../.." }}\n'
+    if cargo_files.uses_tokio(manifest):
+        dependencies += 'tokio = { version = "1", features = ["rt"] }\n'
+    folder = crate / FOLDER
+    own = folder / request.name
+    calls = own / "main.rs"
+    files = {
+        calls: request.calls(),
+        own / cargo_files.MANIFEST: _CRATE.format(name=request.name, dependencies=dependencies),
+    }
+    entry = {
+        "command": [request.relative(folder / _BINARIES / request.name)],
+        # Those messages name the program, whose place depends on the user's configuration.
+        "build": request.inside(own, "cargo build --message-format=json-render-diagnostics"),
+    }
+    for_cargo = (own / cargo_files.LOCK, own / cargo_files.CONFIGURATION)
+    ignored = [folder / _BINARIES, *layout.generated(calls).values(), *for_cargo]
+    return Glue(folder, files, entry, ignored)
 
 
 def _go(request: _Request) -> Glue:
     module = _folder_with("go.mod", request.here, "module", "go mod init")
-    package = f"{FOLDER}/{request.name}"
-    binaries = module / FOLDER / _BINARIES
-    file = module / package / "main.go"
-    verb = ["build"]
-    files = {file: _rendered("go", request, file)}
-    if request.interface.is_object and request.interface.has_clock:
-        files[file.with_name("clock_test.go")] = _rendered("go_clock", request, file)
-        verb = ["test", "-c"]
-    # The stamp of the commit would make each build another program.
-    output = f"{FOLDER}/{_BINARIES}/{request.name}"
-    build = shlex.join(["go", *verb, "-buildvcs=false", "-o", output, f"./{package}"])
-    if module != request.project:
-        build = f"cd {shlex.quote(request.relative(module))} && {build}"
-    entry = {"command": [request.relative(binaries / request.name)], "build": build}
-    return Glue(files, entry, binaries)
+    folder = module / FOLDER
+    calls = folder / request.name / "main.go"
+    verb = "test -c" if layout.needs_bubble(request.interface) else "build"
+    # The tag hides the glue from `./...`. The stamp of the commit would change each build.
+    build = (
+        f"go {verb} -tags fuzzfarm -buildvcs=false -o {FOLDER}/{_BINARIES}/{request.name} "
+        f"./{FOLDER}/{request.name}"
+    )
+    entry = {
+        "command": [request.relative(folder / _BINARIES / request.name)],
+        "build": request.inside(module, build),
+    }
+    files = {calls: request.calls(go_version=generated.go_version(calls))}
+    return Glue(folder, files, entry, [folder / _BINARIES, *layout.generated(calls).values()])
 
 
 def _c(request: _Request) -> Glue:
-    file = request.here / FOLDER / f"{request.name}.c"
-    binaries = request.here / FOLDER / _BINARIES
-    program = request.relative(binaries / request.name)
-    source = request.relative(file)
-    folder = shlex.quote(request.relative(binaries))
-    build = f"mkdir -p {folder} && cc {_C_FLAGS} -o {shlex.join([program, source])}"
+    folder = request.here / FOLDER
+    calls = folder / f"{request.name}.c"
+    program = request.relative(folder / _BINARIES / request.name)
+    words = [program, request.relative(calls)]
+    if request.interface.has_clock:
+        words += ("-pthread", "-ldl")
+    binaries = shlex.quote(request.relative(folder / _BINARIES))
+    build = f"mkdir -p {binaries} && cc {_C_FLAGS} -o {shlex.join(words)}"
     entry = {"command": [program], "build": build}
-    return Glue({file: _rendered("c", request, file)}, entry, binaries)
+    ignored = [folder / _BINARIES, *layout.generated(calls).values()]
+    return Glue(folder, {calls: request.calls()}, entry, ignored)
 
 
 def _javascript(request: _Request) -> Glue:
-    file = request.here / FOLDER / f"{request.name}.mjs"
-    entry = {"command": ["node", request.relative(file)]}
-    files = {file: _rendered("javascript", request, file)}
-    if request.interface.has_clock:
-        clock = file.with_name(f"{request.name}_clock.mjs")
-        files[clock] = _rendered("javascript_clock", request, file)
-    return Glue(files, entry)
+    folder = request.here / FOLDER
+    calls = folder / f"{request.name}.mjs"
+    folders = (request.here, *request.here.parents)
+    inside = [each for each in folders if each.is_relative_to(request.project)]
+    root = next((each for each in inside if (each / "package.json").is_file()), request.here)
+    package = _package_in(root / "package.json")
+    entry: dict[str, object] = {"command": ["node", request.relative(calls)]}
+    scripts = package.get("scripts") or {}
+    if script := next((name for name in ("build", "compile") if name in scripts), None):
+        locks = (lock for each in inside for lock in _MANAGERS if (each / lock).is_file())
+        manager = _MANAGERS.get(next(locks, ""), "npm")
+        entry["build"] = request.inside(root, f"{manager} run {script}")
+    elif any("tsx" in (package.get(key) or {}) for key in ("dependencies", "devDependencies")):
+        entry["command"] = ["node", "--import", "tsx", request.relative(calls)]
+    entry_point = os.path.relpath(root / _entry_point(package), folder)
+    files = {calls: request.calls(entry_point=entry_point)}
+    return Glue(folder, files, entry, [folder / "node_modules"])
+
+
+def _package_in(file: pathlib.Path) -> dict[str, Any]:
+    if not file.is_file():
+        return {}
+    try:
+        return dict(json.loads(file.read_bytes()))
+    except (OSError, ValueError, TypeError) as error:
+        raise FarmError(f"{os.path.relpath(file)} cannot be read: {error}: correct it") from error
+
+
+def _entry_point(package: Mapping[str, Any]) -> str:
+    """Return the file that an import of a package loads."""
+    found = package.get("exports")
+    while isinstance(found, dict):
+        found = next((found[key] for key in (".", "node", "import", "default") if key in found), "")
+    if found and isinstance(found, str):
+        return found
+    return str(package.get("main") or "index.js")
 
 
 _LAYOUTS: Final[Mapping[str, Callable[[_Request], Glue]]] = {
@@ -209,55 +238,3 @@ def _folder_with(manifest: str, here: pathlib.Path, kind: str, command: str) -> 
         f"there is no {manifest} here: run this command in the folder of your {kind}, or make one "
         f"with `{command}`"
     )
-
-
-def _rendered(template: str, request: _Request, file: pathlib.Path) -> str:
-    import jinja2  # only this command needs it
-
-    interface = request.interface
-    syntax = _SYNTAX[request.language]
-    language = languages.named(request.language)
-
-    def parameters(operation: Operation, *first: str) -> str:
-        names = operation.parameters.items()
-        declared = (syntax.parameters[kind].format(language.name_of(name)) for name, kind in names)
-        return ", ".join((*first, *declared))
-
-    def arguments(operation: Operation, *first: str) -> str:
-        # The words before the arguments are the operation, the time and any object's number.
-        kinds = enumerate(operation.parameters.values(), 3 if operation.owner else 2)
-        return ", ".join((*first, *(syntax.arguments[kind].format(at) for at, kind in kinds)))
-
-    environment = jinja2.Environment(
-        trim_blocks=True, keep_trailing_newline=True, undefined=jinja2.StrictUndefined
-    )
-    environment.filters |= {
-        "parameters": parameters,
-        "arguments": arguments,
-        "spelled": language.name_of,
-        "doc": _comment,
-    }
-    folder = importlib.resources.files(__package__) / "templates" / "glue"
-    text = (folder / f"{template}.txt").read_text(encoding="utf-8")
-    required = [operation for operation in interface.operations if not operation.is_optional]
-    values = {
-        "target": request.target,
-        "name": request.name,
-        "interface": interface,
-        "class": interface.name.title(),
-        "constructors": CONSTRUCTORS,
-        "listed": " ".join(operation.name for operation in required),
-        "optional": len(required) < len(interface.operations),
-        "has_clock": interface.has_clock,
-        "first_time_ms": PARSERS_TIME_MS,
-        "version": wire.VERSION,
-        "file": request.relative(file),
-    }
-    return environment.from_string(text).render(values)
-
-
-def _comment(operation: Operation, prefix: str) -> str:
-    text = operation.task
-    if operation.is_optional:
-        text += f" It is optional: list {operation.name} above to use it."
-    return textwrap.fill(text, _COLUMNS, initial_indent=prefix, subsequent_indent=prefix)

@@ -89,6 +89,8 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     from fuzzfarm.harness.commands import glue, scaffold
     from fuzzfarm.targets.discovery import saved_subjects
     from fuzzfarm.targets.discovery.default_subjects import save_command
+    from fuzzfarm.targets.toolkit.program import settings as program_settings
+    from fuzzfarm.targets.toolkit.program.glue import generated
 
     interfaces = _interfaces_of(target, known)
     first, *others = interfaces
@@ -107,6 +109,8 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     for file in planned.files:
         click.echo(f"wrote {os.path.relpath(file)}", err=True)
     saved_subjects.add_program(settings, target, planned.entry)
+    # An editor needs the generated files before the first build.
+    generated.refresh(program_settings.read(planned.entry, settings.parent, ""), [interface])
     click.echo(f"added it to {os.path.relpath(settings)}", err=True)
     if others and operation is None:
         choices = " or ".join(f"--operation {each.name}" for each in others)

@@ -20,6 +20,7 @@ from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.references import load
 
 
 class OwnBuild(NamedTuple):
@@ -63,6 +64,8 @@ def run(build: OwnBuild, home: pathlib.Path) -> None:
 
 def prepare(selected: Selected, home: pathlib.Path, make: Make = run) -> Selected:
     """Build a subject, and return its selection as a job needs it. Raise FarmError on failure."""
+    if selected.program and selected.program.glue:
+        _refresh_glue(selected)
     if build := own_build(selected):
         make(build, home)
     finish = engine_of(selected.check).prepare
@@ -74,7 +77,8 @@ def prepare_for_run(selected: Selected, home: pathlib.Path) -> Selected:
 
     The jobs of a program, a server or a cluster whose build has failed end as not tested.
     """
-    if not is_compiled_by_engine(selected) and own_build(selected) is None:
+    has_glue = selected.program is not None and bool(selected.program.glue)
+    if not (has_glue or is_compiled_by_engine(selected) or own_build(selected)):
         return selected
     try:
         with progress.phase("building the code under test"):
@@ -95,6 +99,14 @@ def cargo_outputs(selected: Selected, home: pathlib.Path) -> dict[str, pathlib.P
 def is_compiled_by_engine(selected: Selected) -> bool:
     """Return whether a subject is a native fuzz target, for which its engine has a build step."""
     return engine_of(selected.check).prepare is not None
+
+
+def _refresh_glue(selected: Selected) -> None:
+    from fuzzfarm.targets.toolkit.program.glue import generated  # Jinja is slow to import
+
+    assert selected.program, "only a program has glue"
+    assert selected.subject.interfaces, "each target that takes a program declares its operations"
+    generated.refresh(selected.program, load(selected.subject.interfaces))
 
 
 def _run_once(build: OwnBuild, home: pathlib.Path) -> None:

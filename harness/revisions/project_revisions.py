@@ -36,7 +36,8 @@ from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.targets.toolkit.binaries import builds, elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
-from fuzzfarm.targets.toolkit.program import wire
+from fuzzfarm.targets.toolkit.program import layout, wire
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 
 class NotBuildableError(FarmError):
@@ -308,7 +309,7 @@ def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
             settings_file, _ = project
             defining.append(settings_file)
         if selected.program:
-            defining += _glue_files()
+            defining += _glue_files(selected.program)
         return defining
     if name_of := engine_of(selected.check).inputs.test_name:
         test = name_of(input_sequences.split(crash.data)[-1]) or ""
@@ -317,8 +318,10 @@ def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
     return front_ends.named(selected.found.name).harness_files(described) if described else []
 
 
-def _glue_files() -> list[pathlib.Path]:
-    """Return the project's files that speak the protocol. A revision before them can get a copy."""
+def _glue_files(program: ProgramSettings) -> list[pathlib.Path]:
+    """Return the project's files of a program. A revision before them can get a copy."""
+    if program.glue:
+        return layout.of_user(pathlib.Path(program.project, program.glue))
     root = project_root()
     search = ("grep", "--untracked", "-lzI", "-e", wire.REQUESTS)
     return [root / name for name in git.output_or_empty(root, *search).split("\0") if name]

@@ -3,13 +3,21 @@
 Each library is correct until a test replaces a piece of its text.
 """
 
+import dataclasses
 import os
 import pathlib
 import re
+import shutil
+import subprocess
+import tomllib
 from typing import NamedTuple
 
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.toolkit.binaries import cargo_messages
+from fuzzfarm.targets.toolkit.program import settings
+from fuzzfarm.targets.toolkit.program.glue import generated
+from fuzzfarm.targets.toolkit.references import load
 
 TOOLS = {"rust": "cargo", "go": "go", "c": "cc", "javascript": "node"}
 MANIFESTS = {
@@ -38,16 +46,18 @@ class Library(NamedTuple):
     edits: tuple[tuple[str, str], ...] = ()
     """Further replacements in the glue, such as imports and the fields of an object."""
     operation: str = ""
+    methods: str = ""
+    """The optional methods, which take the place of the comment that lists them."""
 
     @property
     def source(self):
         return (SOURCES / f"{self.target}.{self.language}.txt").read_text()
 
 
-def _javascript(target, calls, *edits, operation=""):
+def _javascript(target, calls, *edits, **more):
     importing = ("// const mylib = await", "const mylib = await")
     file = ("../index.js", "../index.mjs")
-    return Library(target, "javascript", "index.mjs", calls, (importing, file, *edits), operation)
+    return Library(target, "javascript", "index.mjs", calls, (importing, file, *edits), **more)
 
 
 _GO_IMPORT = ('\t"strings"\n', '\t"strings"\n\n\t"example.invalid/keel"\n')
@@ -98,13 +108,13 @@ KV_IN_RUST = Library(
         "ok(self.0.get(key))",
         "ok(self.0.set(key, value, None))",
         "ok(self.0.delete(key))",
-        "ok(self.0.set(key, value, Some(ttl_ms as u64)))",
     ),
     (
         ("struct Store {}", "struct Store(keel::Store);"),
         ("        Store {}", "        Store(Default::default())"),
-        ('store.close"', 'store.close store.set_with_ttl"'),
     ),
+    methods="fn set_with_ttl(&mut self, key: &str, value: &[u8], ttl_ms: i64) -> Reply {\n"
+    "ok(self.0.set(key, value, Some(ttl_ms as u64))) }",
 )
 KV_IN_GO = Library(
     "kv",
@@ -114,13 +124,13 @@ KV_IN_GO = Library(
         "if value, found := s.Get(key); found {\n\t\treturn value, nil\n\t}\n\treturn nil, nil",
         "s.Set(key, value, 0)\n\treturn nil, nil",
         "return s.Delete(key), nil",
-        "s.Set(key, value, ttlMs)\n\treturn nil, nil",
     ),
     (
         _GO_IMPORT,
         ("type Store struct{}", "type Store struct{ keel.Store }"),
-        ('store.close"', 'store.close store.set_with_ttl"'),
     ),
+    methods="func (s *Store) setWithTtl(key string, value []byte, ttlMs int64) (any, error) {\n"
+    "\ts.Set(key, value, ttlMs)\n\treturn nil, nil\n}",
 )
 KV_IN_C = Library(
     "kv",
@@ -132,14 +142,15 @@ KV_IN_C = Library(
         "put(&store->first, key.data, key.size, value.data, value.size, 0);\n"
         "    return fuzz_null();",
         "return fuzz_bool(drop(&store->first, key.data, key.size));",
-        "put(&store->first, key.data, key.size, value.data, value.size, ttl_ms);\n"
-        "    return fuzz_null();",
     ),
     (
         *SQL_IN_C.edits,
         ("int unused;", "struct entry *first;"),
-        ('store.close"', 'store.close store.set_with_ttl"'),
     ),
+    methods="fuzz_value fuzz_store_set_with_ttl(\n"
+    "struct fuzz_store *store, fuzz_data key, fuzz_data value, int64_t ttl_ms) {\n"
+    "put(&store->first, key.data, key.size, value.data, value.size, ttl_ms);\n"
+    "return fuzz_null(); }",
 )
 KV_IN_JAVASCRIPT = _javascript(
     "kv",
@@ -147,10 +158,9 @@ KV_IN_JAVASCRIPT = _javascript(
         "return this.store.get(key);",
         "this.store.set(key, value);",
         "return this.store.delete(key);",
-        "this.store.set(key, value, ttlMs);",
     ),
     ("constructor() {}", "store = new mylib.Store();"),
-    ('store.close"', 'store.close store.set_with_ttl"'),
+    methods="setWithTtl(key, value, ttlMs) { this.store.set(key, value, ttlMs); }",
 )
 STORES = (KV_IN_RUST, KV_IN_GO, KV_IN_C, KV_IN_JAVASCRIPT)
 GOSSIP = _javascript(
@@ -163,15 +173,14 @@ SCHEDULER = _javascript(
     ("this.jobs.add(name, expression);", "this.jobs.remove(name);", "return this.jobs.runDue();"),
     ("constructor() {}", "jobs = new mylib.Scheduler();"),
 )
-_LISTING_RUNS = ('scheduler.close"', 'scheduler.close scheduler.runs"')
 TIMERS_IN_JAVASCRIPT = _javascript(
     "scheduler",
-    (*SCHEDULER.calls[:2], "return unfilled();", "return this.made.splice(0);"),
+    SCHEDULER.calls[:2],
     (
         "constructor() {}",
         "made = [];\n  jobs = new mylib.Poller((name) => this.made.push([name, nowMs()]));",
     ),
-    _LISTING_RUNS,
+    methods="runs() { return this.made.splice(0); }",
 )
 TIMERS_IN_GO = Library(
     "scheduler",
@@ -180,19 +189,19 @@ TIMERS_IN_GO = Library(
     (
         "return unfilled()",
         "s.Remove(name)\n\treturn nil, nil",
-        "return unfilled()",
-        "made := s.made\n\ts.made = nil\n\treturn made, nil",
-        "s.Every(name, intervalMs, func() {\n\t\ts.Lock()\n\t\tdefer s.Unlock()\n"
-        "\t\ts.made = append(s.made, []any{name, nowMs()})\n\t})\n\treturn nil, nil",
     ),
     (
         _GO_IMPORT,
         ('\t"strings"\n', '\t"strings"\n\t"sync"\n'),
         ("Scheduler struct{}", "Scheduler struct{ keel.Scheduler; sync.Mutex; made []any }"),
         ("&Scheduler{}", "&Scheduler{Scheduler: keel.Scheduler{}}"),
-        ("scheduler.add ", "scheduler.add_interval "),
-        _LISTING_RUNS,
+        (") add(", ") unused("),
     ),
+    methods="func (s *Scheduler) runs() (any, error) {\n"
+    "\tmade := s.made\n\ts.made = nil\n\treturn made, nil\n}\n"
+    "func (s *Scheduler) addInterval(name string, intervalMs int64) (any, error) {\n"
+    "\ts.Every(name, intervalMs, func() {\n\t\ts.Lock()\n\t\tdefer s.Unlock()\n"
+    "\t\ts.made = append(s.made, []any{name, nowMs()})\n\t})\n\treturn nil, nil\n}",
 )
 NEXT_TIME = _javascript(
     "scheduler", ("return mylib.nextTime(expression, afterMs);",), operation="next_time"
@@ -219,6 +228,22 @@ def toolchain_variables():
     return {**variables, "GOPROXY": "off"}
 
 
+def with_registries(farm):
+    """Return a farm whose package managers can download, with the settings of this machine."""
+    settings = re.compile(r"(?i)npm_|cargo_|go[a-z]+$|.*_proxy$|.*cert|.*ca_bundle")
+    variables = {name: value for name, value in os.environ.items() if settings.match(name)}
+    offline = {name: value for name, value in farm.variables.items() if name != "GOPROXY"}
+    return dataclasses.replace(farm, variables=offline | variables)
+
+
+def shell(farm, command):
+    """Run a shell command in the project, which must succeed, and return its output."""
+    options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
+    done = subprocess.run(command, shell=True, check=False, **options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
 def project_of(folder, library):
     """Return a farm whose project has a library, and its glue as a user would fill it in."""
     farm = empty_project(folder, library.language)
@@ -239,6 +264,8 @@ def add_glue(farm, library):
     )
     for old, new in library.edits:
         replace(glue, old, new)
+    if library.methods:
+        replace(glue, "// Add those", f"{library.methods}\n// Add those")
     return glue
 
 
@@ -247,6 +274,51 @@ def replace(file, old, new):
     text = file.read_text()
     assert old in text, f"{file} lacks {old!r}"
     file.write_text(text.replace(old, new, 1))
+
+
+def entries(farm):
+    """Yield the target and the settings of each program."""
+    table = tomllib.loads((farm.project / "pyproject.toml").read_text())["tool"]["fuzzfarm"]
+    for target, value in table["subjects"].items():
+        for entry in value if isinstance(value, list) else [value]:
+            yield target, entry
+
+
+def built(farm, entry, target):
+    """Build a program as a run would, and return its settings. Any warning fails the test."""
+    program = settings.read(entry, farm.project, "")
+    generated.refresh(program, load(f"fuzzfarm.targets.{target}.subjects.program:INTERFACES"))
+    options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
+    command = program.build.replace("cc -g", "cc -Wall -g") or "true"
+    done = subprocess.run(command, shell=True, check=False, **options)
+    assert (done.returncode, "warning" in done.stderr) == (0, False), done.stderr
+    for made in cargo_messages.executables(done.stdout).values():
+        (farm.project / program.file).parent.mkdir(exist_ok=True)
+        (farm.project / program.file).unlink(missing_ok=True)
+        shutil.copy(made, farm.project / program.file)
+    return program
+
+
+def run_pasted(farm, library, statements, functions=""):
+    """Put statements and functions into the glue, and return the process that has run them."""
+    ((_, entry),) = entries(farm)
+    glue = farm.project / entry["glue"]
+    body = "\n".join(statements)
+    if library.language == "rust":
+        replace(glue, "    serve();", f"{body}\nif false {{ serve() }}")
+    elif library.language == "javascript":
+        replace(glue, "await serve(", f"{body}\nprocess.exit(0);\nawait serve(")
+    elif library.language == "go":
+        replace(glue, '\t"strings"\n', '\t"os"\n\t"strings"\n')
+        functions += f"\nfunc init() {{\n{body}\nos.Exit(0)\n}}"
+    else:
+        functions += f"\n__attribute__((constructor)) void pasted(void) {{\n{body}\n"
+        functions += "fflush(stdout); _Exit(0); }"
+    glue.write_text(f"{glue.read_text()}\n{functions}\n")
+    built(farm, entry, library.target)
+    options = {"cwd": farm.project, "capture_output": True, "text": True}
+    variables = {**farm.environment(), "RUST_BACKTRACE": "1"}
+    return subprocess.run(entry["command"], check=False, env=variables, **options)
 
 
 def commit(farm, message="a change"):

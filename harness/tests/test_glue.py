@@ -1,12 +1,11 @@
 """The files that `fuzz new --language` writes, and the literals of findings, in real compilers."""
 
-import subprocess
-import tomllib
+import pathlib
 
 import pytest
 
 from fuzzfarm.harness.tests import programs
-from fuzzfarm.targets.toolkit.program import calling, languages, settings
+from fuzzfarm.targets.toolkit.program import calling, languages
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramError
 from fuzzfarm.targets.toolkit.program.wire import Request
 from fuzzfarm.targets.toolkit.references import load
@@ -16,19 +15,6 @@ pytestmark = pytest.mark.integration
 TARGETS = ("sql", "resp", "path", "mysql", "wasm", "kv", "gossip", "scheduler")
 TEXTS = ("", 'a"\\\n\r\t\0001??/', "é\u200b\U000e0001\x7f", "(" * 200 + "1", "a" + "b" * 300 + "c")
 DATA = (b"", bytes(range(256)), b"\xff1a", b"*1\r\n" * 100 + b":0", b"x" + b"\0" * 300)
-
-
-def entries(farm):
-    table = tomllib.loads((farm.project / "pyproject.toml").read_text())["tool"]["fuzzfarm"]
-    for value in table["subjects"].values():
-        yield from value if isinstance(value, list) else [value]
-
-
-def shell(farm, command):
-    options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
-    done = subprocess.run(command, shell=True, check=False, **options)
-    assert (done.returncode, "warning" in done.stderr) == (0, False), done.stderr
-    return done.stdout
 
 
 @pytest.mark.parametrize("language", languages.LANGUAGES)
@@ -41,9 +27,9 @@ def test_each_glue_builds_without_a_warning_and_lists_its_operations(tmp_path, l
             assert done.code == 0, done.stderr
             interfaces.append(interface)
     names = set()
-    for entry in entries(farm):
-        shell(farm, entry.get("build", "true").replace("cc -g", "cc -Wall -g"))
-        program = calling.Program(settings.read(entry, farm.project, ""))
+    for target, entry in programs.entries(farm):
+        assert len((farm.project / entry["glue"]).read_text().splitlines()) <= 70
+        program = calling.Program(programs.built(farm, entry, target))
         try:
             assert program.greeting.language == language
             names |= program.greeting.operations
@@ -52,33 +38,25 @@ def test_each_glue_builds_without_a_warning_and_lists_its_operations(tmp_path, l
                     program.call(Request("normalize", 0, ("a",)))
         finally:
             program.close()
-    assert names == {it.name for one in interfaces for it in one.operations if not it.is_optional}
-    assert "bin/" not in programs.git(farm.project, "status", "--porcelain", "--untracked-files")
+    operations = (operation for interface in interfaces for operation in interface.operations)
+    assert names == {operation.name for operation in operations if not operation.is_optional}
+    untracked = programs.git(farm.project, "ls-files", "--others", "--exclude-standard", "fuzz")
+    own = {entry["glue"] for _, entry in programs.entries(farm)}
+    others = {pathlib.Path(name).name for name in set(untracked.split()) - own}
+    assert others <= {".gitignore", "Cargo.toml"}
 
 
 PRINTING = {
-    "rust": (
-        "fn main() {",
-        "fn text(it: &str) {{ data(it.as_bytes()) }}\n"
-        'fn data(it: &[u8]) {{ println!("{{}}", Value::from(it).0) }}\n'
-        "fn main() {{\n{}\n}}\nfn serve() {{",
-    ),
-    "go": (
-        "func main() {",
-        'func text(it string) {{ fmt.Printf("x%x\\n", it) }}\n'
-        "func data(it []byte) {{ text(string(it)) }}\nfunc main() {{\n{}\n}}\nfunc serve() {{",
-    ),
-    "c": (
-        "int main(void) {",
-        "#define text data\nvoid data(fuzz_data it) {{ it = fuzz_bytes(it.data, it.size).words;\n"
-        'printf("%.*s\\n", (int)it.size, it.data); }}\n'
-        "int main(void) {{\n{}\nfflush(stdout); _Exit(0);",
-    ),
-    "javascript": (
-        "const requests =",
-        "const text = (it) => console.log(`x${{hex(it)}}`), data = text;\n"
-        "{}\nprocess.exit(0);\nconst requests =",
-    ),
+    "rust": "fn text(text: &str) { data(text.as_bytes()) }\n"
+    'fn data(data: &[u8]) { println!("{}", Value::from(data).0) }',
+    "go": "func text(text string) { data([]byte(text)) }\nfunc data(data []byte) {\n"
+    'os.Stdout.WriteString("x")\nfor _, b := range data { digits := "0123456789abcdef"\n'
+    'os.Stdout.Write([]byte{digits[b>>4], digits[b&15]}) }\nos.Stdout.WriteString("\\n") }',
+    "c": "#define text data\nvoid data(fuzz_data data) {\n"
+    "data = fuzz_bytes(data.data, data.size).words;\n"
+    'printf("%.*s\\n", (int)data.size, data.data); }',
+    "javascript": "function text(text) { data(Buffer.from(text)); }\n"
+    'function data(data) { console.log(`x${data.toString("hex")}`); }',
 }
 
 
@@ -86,14 +64,11 @@ PRINTING = {
 def test_a_literal_has_the_value_that_was_sent(tmp_path, library):
     farm = programs.empty_project(tmp_path, library.language)
     (farm.project / library.file).write_text(library.source)
-    glue = programs.add_glue(farm, library)
+    programs.add_glue(farm, library)
     language = languages.named(library.language)
     calls = [f"text({language.argument(text)});" for text in TEXTS]
     calls += (f"data({language.argument(data)});" for data in DATA)
-    old, new = PRINTING[library.language]
-    programs.replace(glue, old, new.format("\n".join(calls)))
-    (entry,) = entries(farm)
-    printed = shell(farm, f"{entry.get('build', 'true')} && {' '.join(entry['command'])}")
+    printed = programs.run_pasted(farm, library, calls, PRINTING[library.language]).stdout
     assert [bytes.fromhex(it[1:]) for it in printed.split()] == [*map(str.encode, TEXTS), *DATA]
 
 

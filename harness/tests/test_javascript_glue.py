@@ -1,9 +1,11 @@
-"""The glue for JavaScript in a real Node.js: its virtual time, and its verdict on errors."""
+"""The glue for JavaScript in a real Node.js: its virtual time, and the verdicts on its errors."""
 
 import pytest
 
+from fuzzfarm.harness.failures.program_reports import failure_of_crash
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.targets.toolkit.program import calling, settings
+from fuzzfarm.targets.toolkit.program.errors import ErrorRules
 from fuzzfarm.targets.toolkit.program.outcomes import InputError, ProgramCrash
 from fuzzfarm.targets.toolkit.program.wire import Request
 
@@ -13,9 +15,15 @@ LIBRARY = """import { setTimeout as imported } from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
-class LimitError extends RangeError {}
+import assert from "node:assert";
+import fs from "node:fs";
+import { checked } from "checks";
+
+class Limit extends RangeError {}
+const Alias = TypeError;
+let shared;
 let ticks = 0;
-setInterval(() => ticks++, 1000);
+const ticker = setInterval(() => ticks++, 1000);
 const notes = [];
 const note = () => notes.push(Date.now());
 let timer;
@@ -34,9 +42,31 @@ const ACTIONS = {
   waiting: () => sleep(500).then(note),
   plain: () => { throw new Error("no"); },
   deliberate: () => { throw new TypeError("no\\n    at all"); },
-  subclass: () => { throw new LimitError("no"); },
+  subclass: () => { throw new Limit("no"); },
   property: () => null.length,
   length: () => new Array(-1),
+  alias: () => { throw Alias("no"); },
+  text: () => { throw "no"; },
+  later: async () => { await sleep(5); throw new TypeError("no"); },
+  json: () => JSON.parse("no"),
+  file: () => fs.readFileSync("/no"),
+  uri: () => decodeURIComponent("%"),
+  number: () => BigInt("a"),
+  assertion: () => assert(false),
+  dependency: () => checked(),
+  unhandled: () => void Promise.reject(new Error("late")),
+  immediate: () => void setImmediate(() => { throw new Error("late"); }),
+  pending: () => new Promise(() => clearInterval(ticker)),
+  busy: () => { for (const end = Date.now() + 5; Date.now() < end; ); },
+  handle: () => {
+    const { port1 } = new MessageChannel();
+    port1.on("message", () => {});
+    return sleep(20).then(() => port1.close());
+  },
+  batch: () => new Promise((resolve) => {
+    shared ??= setInterval(() => timer(), 10);
+    timer = resolve;
+  }),
   bounds: () => Buffer.alloc(1).readInt32BE(),
 };
 
@@ -44,18 +74,22 @@ export class Store {
   get = (key) => ACTIONS[key]();
 }
 """
+DEPENDENCY = 'exports.checked = () => { throw new URIError("expected a URL"); };'
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory):
     farm = programs.project_of(tmp_path_factory.mktemp("glue"), programs.KV_IN_JAVASCRIPT)
     (farm.project / "index.mjs").write_text(LIBRARY)
+    (farm.project / "node_modules/checks").mkdir(parents=True)
+    (farm.project / "node_modules/checks/index.js").write_text(DEPENDENCY)
     return farm.project
 
 
 @pytest.fixture
 def program(project):
-    started = calling.Program(settings.read({"command": ["node", "fuzz/fuzz_kv.mjs"]}, project, ""))
+    entry = {"command": ["node", "fuzz/fuzz_kv.mjs"], "glue": "fuzz/fuzz_kv.mjs"}
+    started = calling.Program(settings.read(entry, project, ""))
     started.call(Request("store.new", 1000, (), 0))
     yield started
     started.close()
@@ -101,13 +135,66 @@ def test_a_new_test_case_keeps_only_the_timers_of_the_import(program, begin_ms):
     assert act(program, "ticks", begin_ms + 3000) == 3
 
 
-@pytest.mark.parametrize("action", ["plain", "deliberate", "subclass"])
-def test_an_error_that_the_code_makes_is_a_rejection(program, action):
-    with pytest.raises(InputError, match="no"):
+@pytest.mark.parametrize("action", ["busy", "handle"])
+def test_a_call_that_waits_for_the_clock_ends(program, action):
+    assert act(program, action) is None
+
+
+def test_a_call_may_wait_for_the_timer_of_an_earlier_test_case(program):
+    act(program, "batch")
+    program.call(Request("store.new", 0, (), 0))
+    assert act(program, "batch", 0) is None
+
+
+@pytest.mark.parametrize(
+    ("action", "kind"),
+    [
+        ("plain", "Error"),
+        ("deliberate", "TypeError"),
+        ("subclass", "Limit"),
+        ("alias", "TypeError"),
+        ("text", "an error"),
+        ("later", "TypeError"),
+        ("json", "SyntaxError"),
+        ("file", "Error"),
+    ],
+)
+def test_a_deliberate_error_is_a_rejection_with_its_own_class(program, action, kind):
+    with pytest.raises(InputError, match="no") as raised:
         act(program, action)
+    assert type(raised.value).__name__ == kind
 
 
-@pytest.mark.parametrize("action", ["property", "length", "bounds"])
-def test_an_error_of_the_runtime_is_a_crash(program, action):
+@pytest.mark.parametrize(
+    ("action", "kind"),
+    [
+        ("property", "TypeError"),
+        ("length", "RangeError"),
+        ("bounds", "RangeError"),
+        ("uri", "URIError"),
+        ("number", "SyntaxError"),
+        ("assertion", "AssertionError"),
+        ("dependency", "URIError"),
+        ("unhandled", "Error"),
+        ("immediate", "Error"),
+        ("pending", "unsettled promise"),
+    ],
+)
+def test_an_accident_is_a_crash_of_its_call_and_needs_no_restart(program, action, kind):
+    with pytest.raises(ProgramCrash) as raised:
+        act(program, action)
+    failure = failure_of_crash(raised.value)
+    assert failure.type == kind
+    assert all(frame.file.endswith("/index.mjs") for frame in failure.frames)
+    assert (act(program, "notes"), program.starts) == ([], 1)
+
+
+def test_the_settings_name_a_class_or_its_ancestor(program):
+    program.rules = ErrorRules(allow=["URIError"])
+    with pytest.raises(InputError):
+        act(program, "uri")
+    program.rules = ErrorRules(only_allow=["RangeError"])
+    with pytest.raises(InputError):
+        act(program, "subclass")
     with pytest.raises(ProgramCrash):
-        act(program, action)
+        act(program, "plain")

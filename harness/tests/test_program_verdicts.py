@@ -164,7 +164,7 @@ def scripted(tmp_path, *, greeting="fuzzfarm 1 python normalize", reply="''", af
     [
         pytest.param({"reply": "'fine'"}, "begins with 'fine'", id="malformed"),
         pytest.param({"reply": "'error s21'", "after": 20}, "cannot answer", id="late"),
-        pytest.param({"greeting": "fuzzfarm 2 c normalize"}, "protocol version 2", id="version"),
+        pytest.param({"greeting": "fuzzfarm 3 c normalize"}, "protocol version 3", id="version"),
         pytest.param({"greeting": "fuzzfarm 1 c parse"}, "needs normalize", id="operation"),
         pytest.param({"keys": "linear = true"}, "only Python code", id="feature"),
         pytest.param({"keys": "build = 1"}, "build = 1 has the wrong type", id="setting"),

@@ -2,7 +2,6 @@
 
 import dataclasses
 import shlex
-import subprocess
 import tomllib
 
 import pytest
@@ -38,31 +37,6 @@ def session_of(farm):
     """Return the statements of the first confirmed crash."""
     record = next(record for record in farm.crashes.values() if record["state"] == "confirmed")
     return [step["code"] for step in record["example"]["failure"]["demonstration"]["session"]]
-
-
-def pasted(farm, library, statements):
-    """Put statements in the place of the glue's main loop, run them, and return the process."""
-    (entry,) = tomllib.loads((farm.project / "pyproject.toml").read_text())["tool"]["fuzzfarm"][
-        "subjects"
-    ].values()
-    (glue,) = (
-        file
-        for file in farm.project.rglob("*")
-        if file.suffix in (".rs", ".go", ".c", ".mjs") and "FUZZFARM_REPLIES" in file.read_text()
-    )
-    body = "\n".join(statements)
-    old, new = {
-        "rust": ("fn main() {", f"fn main() {{\n{body}\n}}\nfn serve() {{"),
-        "go": ("func main() {", f"func main() {{\n{body}\n}}\nfunc serve() {{"),
-        "c": ("int main(void) {", f"int main(void) {{\n{body}\n_Exit(0);"),
-        "javascript": ("const requests =", f"{body}\nprocess.exit(0);\nconst requests ="),
-    }[library.language]
-    replace(glue, old, new)
-    options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
-    build = subprocess.run(entry.get("build", "true"), shell=True, check=False, **options)
-    assert build.returncode == 0, build.stderr
-    options["env"]["RUST_BACKTRACE"] = "1"
-    return subprocess.run(entry["command"], check=False, **options)
 
 
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
@@ -111,7 +85,7 @@ def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted
     assert "check_order" in done.stdout
     assert f"raised at {library.file}:{line}: " in done.stdout
     assert "because the execution limit was reached" in done.stdout
-    again = pasted(farm, library, session_of(farm))
+    again = programs.run_pasted(farm, library, session_of(farm))
     assert (again.returncode != 0, "check_order" in again.stderr) == (True, True)
     assert farm.wait_until_alone(30) == []
 
@@ -196,7 +170,7 @@ def test_a_scheduler_may_run_its_jobs_on_its_own_timers(tmp_path, library, remov
     reports = found(farm, "scheduler")
     assert any('// returns [["' in report for report in reports), reports
     assert not any("// returns []" in report for report in reports), reports
-    assert pasted(farm, library, session_of(farm)).returncode == 0
+    assert programs.run_pasted(farm, library, session_of(farm)).returncode == 0
 
 
 def test_a_run_without_its_time_is_a_mistake_in_the_glue(tmp_path):
@@ -232,7 +206,7 @@ def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
     replace(farm.project / library.file, "1 * ttl_ms", "2 * ttl_ms")
     reports = found(farm, "kv")
     assert any(" s later" in report for report in reports), reports
-    assert pasted(farm, library, session_of(farm)).returncode == 0
+    assert programs.run_pasted(farm, library, session_of(farm)).returncode == 0
 
 
 def test_the_calls_before_the_crash_of_an_object_are_reduced(tmp_path):
@@ -243,7 +217,9 @@ def test_the_calls_before_the_crash_of_an_object_are_reduced(tmp_path):
     assert "panic in Store::delete" in report
     calls = [line.partition("(")[0] for line in session_of(farm) if "set_time" not in line]
     assert calls == ["let mut store = Store::new", "store.set_with_ttl", "store.delete"]
-    assert "Store::delete" in pasted(farm, programs.KV_IN_RUST, session_of(farm)).stderr
+    assert (
+        "Store::delete" in programs.run_pasted(farm, programs.KV_IN_RUST, session_of(farm)).stderr
+    )
 
 
 def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_path):
@@ -263,7 +239,7 @@ def test_an_instrumented_program_guides_the_search(tmp_path):
     hidden = 'if (!strncmp(sql, "zebrafinches", 12)) abort();'
     replace(farm.project / "keel.c", "// further calls", hidden)
     build = f"{COMMANDS['GCC']} && $CC $CFLAGS -I. -o keel fuzz/fuzz_sql.c $LDFLAGS"
-    entry = f"command = ['./keel']\nbuild = '''{build}'''"
+    entry = f"command = ['./keel']\nglue = 'fuzz/fuzz_sql.c'\nbuild = '''{build}'''"
     (farm.project / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
     (report,) = found(farm, "sql:total")
     assert 'FUZZ_DATA("zebrafinches' in report
@@ -281,24 +257,34 @@ def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
     assert (done.code, "zebrafinches" in done.stdout) == (1, True), done.stdout
 
 
-def test_the_guide_works_as_it_is_written(tmp_path):
-    farm = programs.empty_project(tmp_path, "go")
+@pytest.mark.parametrize(
+    ("heading", "language"),
+    [("An example", "go"), ("TypeScript", "javascript"), ("Async Rust", "rust")],
+)
+def test_the_guide_works_as_it_is_written(tmp_path, heading, language):
+    farm = programs.with_registries(programs.empty_project(tmp_path, language))
     printed = ""
     guide = (ROOT / "docs/guides/test-another-language.md").read_text(encoding="utf-8")
-    for language, name, content in BLOCK.findall(guide):
-        if language == "diff":
+    section = guide.partition(f"## {heading}\n")[2].partition("\n## ")[0]
+    for kind, name, content in BLOCK.findall(section):
+        if kind == "diff":
             for hunk in content.split("@@\n"):
                 lines = hunk.splitlines(keepends=True)
                 old, new = ("".join(it[1:] for it in lines if it[0] != sign) for sign in "+-")
                 replace(farm.project / name, old, new)
         elif name:
+            (farm.project / name).parent.mkdir(exist_ok=True)
             (farm.project / name).write_text(content)
-        elif language == "toml":
+        elif kind == "toml":
             assert content in (farm.project / "pyproject.toml").read_text()
-        elif language == "text":
+        elif kind == "text":
             assert [line for line in content.splitlines() if line not in printed] == [], printed
-        elif language == "sh":
-            done = farm.fuzz(*shlex.split(content, comments=True)[1:])
-            assert done.code == int("exits with code 1" in content), done.stderr
-            printed = done.stdout
+        else:
+            for line in content.splitlines():
+                if not line.startswith("fuzz "):
+                    programs.shell(farm, line)
+                    continue
+                done = farm.fuzz(*shlex.split(line, comments=True)[1:])
+                assert done.code == int("exits with code 1" in line), done.stdout + done.stderr
+                printed = done.stdout
     assert farm.crashes

@@ -49,7 +49,7 @@ def is_program_crash(error: BaseException | None) -> TypeGuard[ProgramCrash]:
 
 def needs_restart(error: BaseException) -> bool:
     """Return whether an error is costly, because it comes from another process that has ended."""
-    return is_failure(error) or is_program_crash(error)
+    return is_failure(error) or (is_program_crash(error) and error.report is None)
 
 
 def close_programs() -> None:
@@ -75,6 +75,10 @@ def failure_of(error: BaseException) -> Failure:
 
         return failure_of_crash(error)
     plain = from_exception(error)
+    if _CALLING in sys.modules and sys.modules[_CALLING].are_used():
+        from fuzzfarm.harness.failures.program_reports import of_check
+
+        return of_check(error, plain)
     if not is_failure(error):
         return _attributed(plain, error)
     from fuzzfarm.harness.failures.server_reports import named  # the parsers are slow to import

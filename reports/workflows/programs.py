@@ -43,7 +43,7 @@ def steps(programs: Sequence[ProgramSettings], root: pathlib.Path) -> list[Step]
         if folder and _has_npm_lock(folder):
             found.append(Step("npm ci", _relative(folder, root)))
     for program in programs:
-        if program.build:
+        if program.build and not program.glue:  # only fuzzfarm can complete that glue
             found.append(Step(program.build, _relative(program.project, root), is_build=True))
     return list(dict.fromkeys(found))
 

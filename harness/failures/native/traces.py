@@ -22,8 +22,11 @@ _LIMITS: Final = {
 def last_trace(log: str) -> Failure | None:
     """Return the failure for the last error in a log that shows a bug, or None."""
     trace = stack_traces.last_bug(log)
-    if trace is None:
-        return None
+    return None if trace is None else failure_of(trace)
+
+
+def failure_of(trace: Trace) -> Failure:
+    """Return the failure for an error with its stack."""
     frames = [_frame(call) for call in reversed(_own_calls(trace))]
     limit = report.classified(f"{trace.type}: {trace.message}", _LIMITS)
     failure = report.failure(trace.language, limit or trace.type, trace.message, frames)

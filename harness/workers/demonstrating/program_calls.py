@@ -40,7 +40,7 @@ def stages(
         yield lambda: _Writer(settings).of_answer(assessment, explainer.explain(failed), failed)
         return
     yield lambda: _Writer(settings).of_crash(assessment, crash.exchanges)
-    if crash.cause is Cause.DIED and len(crash.exchanges) > 2:
+    if crash.cause in (Cause.DIED, Cause.ERROR) and len(crash.exchanges) > 2:
         yield lambda: _Writer(settings).of_reduced_crash(assessment, crash)
 
 
@@ -130,7 +130,8 @@ class _Writer:
         made = sessions.without_idle_polls(self._code.interface, made)
         if len(made) > MOST_STEPS:
             return []
-        return sessions.steps(self._code.language, self._code.interface, made)
+        awaited = self._code.program.greeting.awaited
+        return sessions.steps(self._code.language, self._code.interface, made, awaited)
 
     def _with_session(self, found: Demonstration, steps: Sequence[Step]) -> Demonstration:
         if sum(len(step.code) for step in steps) > sources.MOST_SOURCE:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import re
 from collections.abc import Sequence
 from typing import Final
 
@@ -165,7 +166,7 @@ def _partner(option: str, text: str, function: Name, folders: list[str]) -> Name
 
 def exception_names(option: str, texts: Sequence[str]) -> list[str]:
     """Return the class names in the values of `--allow` or `--only-allow`."""
-    found = {name.strip().replace(":", ".") for text in texts for name in text.split(",")}
+    found = {re.sub("::?", ".", name.strip()) for text in texts for name in text.split(",")}
     for name in found:
         if not is_dotted(name):
             raise FarmError(

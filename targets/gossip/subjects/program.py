@@ -45,7 +45,13 @@ NODE: Final = (
         "Write a key of the replicated map. Return a list of messages, or null.",
         is_optional=True,
     ),
-    Operation("node.get", _KEY, "Return a value of the map as bytes, or null.", is_optional=True),
+    Operation(
+        "node.get",
+        _KEY,
+        "Return a value of the map as bytes, or null.",
+        is_optional=True,
+        null_samples=("never-written",),
+    ),
     Operation(
         "node.delete", _KEY, "Remove a key. Return a list of messages, or null.", is_optional=True
     ),

@@ -10,9 +10,10 @@ from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject, mil
 _KEY: Final = {"key": Kind.TEXT}
 _ENTRY: Final = {"key": Kind.TEXT, "value": Kind.BYTES}
 _TTL: Final = {"ttl_ms": Kind.NUMBER}
+_UNUSED_KEYS: Final = ("never-written",)
 STORE: Final = (
     Operation("store.new", {}, "Make an empty store."),
-    Operation("store.get", _KEY, "Return the value as bytes, or null."),
+    Operation("store.get", _KEY, "Return the value as bytes, or null.", null_samples=_UNUSED_KEYS),
     Operation("store.set", _ENTRY, "Write a key that never expires."),
     Operation("store.delete", _KEY, "Remove a key. Return whether it existed, or always null."),
     Operation("store.close", {}, "Release the store."),
@@ -39,7 +40,13 @@ STORE: Final = (
         is_optional=True,
     ),
     Operation("store.contains", _KEY, "Return whether a key exists.", is_optional=True),
-    Operation("store.pop", _KEY, "Remove a key. Return its value, or null.", is_optional=True),
+    Operation(
+        "store.pop",
+        _KEY,
+        "Remove a key. Return its value, or null.",
+        is_optional=True,
+        null_samples=_UNUSED_KEYS,
+    ),
     Operation("store.length", {}, "Return the number of keys.", is_optional=True),
     Operation("store.keys", {}, "Return a list of the keys, as texts.", is_optional=True),
     Operation("store.clear", {}, "Remove all keys.", is_optional=True),

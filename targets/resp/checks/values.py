@@ -81,7 +81,7 @@ def _owed(root: Node, style: Style) -> Iterator[tuple[Node, bool]]:
         elif has_equal_keys(node):
             rules.VALUES.excuse("equal-keys")
         elif node.form in AGGREGATES:
-            is_ordered = is_ordered and node.form[0] not in "~|"
+            is_ordered = is_ordered and node.form[0] not in "~|" and not _is_mapping(node, style)
             waiting += ((child, is_ordered) for child in reversed(node.children))
         elif node.form == "+" and node.data.strip() in style.constants:
             rules.VALUES.excuse("constant")
@@ -89,6 +89,30 @@ def _owed(root: Node, style: Style) -> Iterator[tuple[Node, bool]]:
             rules.VALUES.excuse("specific-error")
         elif node.form not in NULLS:
             yield node, is_ordered
+
+
+def _is_mapping(node: Node, style: Style) -> bool:
+    """Return whether the parser makes a mapping of an aggregate, whose order has no meaning."""
+    layout = style.layouts.get((node.form, node.depth > 0))
+    return layout is not None and layout[1] is None
+
+
+def _in_order_of_frame(node: Node, inside: Sequence[object], style: Style) -> list[object]:
+    """Return the keys and values of a mapping, each pair in the place of the key that it fits."""
+    left = list(zip(inside[::2], inside[1::2], strict=True))
+    keys, values = node.children[::2], node.children[1::2]
+    chosen: dict[int, tuple[object, object]] = {}
+    # A key without data of its own would fit any pair, so it gets what the others leave.
+    for at in sorted(range(len(keys)), key=lambda at: not _is_plain_key(keys[at], style)):
+        fitting = (pair for pair in left if not _missing(keys[at], pair[0], style))
+        whole = (pair for pair in fitting if not _missing(values[at], pair[1], style))
+        chosen[at] = next(whole, left[0])
+        left = [pair for pair in left if pair is not chosen[at]]
+    return [part for at in range(len(keys)) for part in chosen[at]]
+
+
+def _is_plain_key(key: Node, style: Style) -> bool:
+    return key.form not in AGGREGATES and any(_owed(key, style))
 
 
 def _is_generic_error(node: Node) -> bool:
@@ -141,6 +165,10 @@ def _misplaced(root: Node, whole: object, style: Style) -> Node | None:
         elif not has_equal_keys(node):
             if len(inside) != len(node.children):
                 return node
+            if _is_mapping(node, style):
+                if len(inside) > MOST_UNORDERED:
+                    continue
+                inside = _in_order_of_frame(node, inside, style)
             if node.form[0] != "~":
                 waiting += zip(node.children, inside, strict=True)
     return None

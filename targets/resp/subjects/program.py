@@ -9,13 +9,15 @@ from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject
 
 _VALUES: Final = (
     "Convert your own type of value: an array is a list, a string is bytes, an integer is a "
-    "number, a null is null, and an error reply is an error value."
+    "number, a map is a map, a null is null, and an error reply is an error value."
 )
+_NULLS: Final = (b"$-1\r\n", b"*-1\r\n", b"_\r\n")
 PARSE: Final = Operation(
     "parse",
     {"data": Kind.BYTES},
     "Return a list of the first frame's value and the number of its bytes, or null if the frame "
     f"is incomplete. {_VALUES}",
+    null_samples=_NULLS,
 )
 PARSER: Final = (
     Operation("parser.new", {}, "Make the parser of one connection."),
@@ -23,6 +25,8 @@ PARSER: Final = (
         "parser.feed",
         {"chunk": Kind.BYTES},
         f"Return a list of the values of the frames that this chunk completes. {_VALUES}",
+        null_samples=_NULLS,
+        reads_stream=True,
     ),
     Operation("parser.close", {}, "Release the parser."),
 )
@@ -44,4 +48,7 @@ class Parser(RemoteObject):
         return self._call("feed", chunk)
 
 
-INTERFACES: Final = (Interface([PARSE], parse), Interface(PARSER, Parser))
+INTERFACES: Final = (
+    Interface([PARSE], parse, has_maps=True),
+    Interface(PARSER, Parser, has_maps=True),
+)

@@ -7,10 +7,21 @@ import os
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import procfs
-from fuzzfarm.targets.toolkit.program import known_stacks, languages, outcomes, wire
+from fuzzfarm.targets.toolkit import caveats
+from fuzzfarm.targets.toolkit.program import (
+    bubbles,
+    errors,
+    known_stacks,
+    languages,
+    nils,
+    outcomes,
+    wire,
+)
 from fuzzfarm.targets.toolkit.program.connection import Connection
 from fuzzfarm.targets.toolkit.program.known_stacks import KnownStacks
+from fuzzfarm.targets.toolkit.program.operations import Operation
 from fuzzfarm.targets.toolkit.program.outcomes import (
     Cause,
     Exchange,
@@ -19,7 +30,7 @@ from fuzzfarm.targets.toolkit.program.outcomes import (
     ProgramError,
 )
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
-from fuzzfarm.targets.toolkit.program.wire import Reply, Request, Status
+from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Reply, Request, Status
 from fuzzfarm.targets.toolkit.world import surroundings
 
 EARLY_S: Final = 0.2
@@ -42,8 +53,12 @@ class Program:
         self.settings = settings
         self.starts = 0
         """The number of starts so far. An object does not outlive the run that has made it."""
-        self.mistake: ProgramError | None = None
-        """The first breach of the protocol, after which the program gets no further call."""
+        self.mistake: FarmError | None = None
+        """The first reason why no verdict is possible. The program then gets no further call."""
+        self.rules = errors.ErrorRules(glue_files=settings.glue_files)
+        self.operations: dict[str, Operation] = {}
+        """The declarations of the operations that targets have asked for."""
+        self._nulls: dict[str, frozenset[bytes]] = {}
         self._connection: Connection | None = None
         self._greeting: wire.Greeting | None = None
         self._hangs: list[Sequence[str]] = []
@@ -102,19 +117,25 @@ class Program:
         try:
             line = request.line()
         except UnicodeEncodeError:
-            raise InputError("the text is no valid Unicode") from None
+            raise errors.rejection_class("")("the text is no valid Unicode") from None
         history = [] if earlier is None else earlier
         self._unweighed += 1
         self._latest_ms = request.time_ms
         try:
             reply = self._exchange(request, line, self._limit_s())
+            kind = ""
+            if isinstance(report := reply.value, ErrorReport):
+                self._require_rejection(report)
+                reply = Reply(Status.REJECT, report.message)
+                kind = errors.name_of(report)
         except ProgramCrash as crash:
+            crash.glue_files = self.rules.glue_files
             crash.exchanges = [*history, _recorded(Exchange(request, None))]
             self._complete(crash)
             raise
         history.append(_recorded(Exchange(request, reply)))
         if reply.status is Status.REJECT:
-            raise InputError(reply.value)
+            raise errors.rejection_class(kind)(reply.value)
         return reply.value
 
     def replay(self, requests: Sequence[Request]) -> list[Exchange]:
@@ -127,6 +148,16 @@ class Program:
             except InputError:
                 continue
         return done
+
+    def _require_rejection(self, report: ErrorReport) -> None:
+        """Raise ProgramCrash unless an error rejects the input."""
+        kind = errors.name_of(report) or outcomes.UNNAMED
+        if not self.rules.is_rejection(report):
+            crash = ProgramCrash(Cause.ERROR, f"{kind}: {report.message}{report.stack}")
+            crash.report = report
+            raise crash
+        if self.rules.is_allowed(report):
+            caveats.add(caveats.Kind.ALLOWED_ERROR, kind)
 
     def _limit_s(self) -> float:
         """Return the time limit of a call. Waiting for each repeat of a hang would end a search."""
@@ -142,6 +173,9 @@ class Program:
         assert self._connection is not None, "it has had the crash"
         if crash.cause is not Cause.DIED and not crash.cause.is_limit:
             return  # the call had ended, so no stack shows it
+        if self._is_due_to_clock(crash):
+            self.mistake = MissingError(f"{self.settings.subject} {bubbles.OBSTACLE}")
+            raise self.mistake from None
         if self._connection.is_brief:
             crash.outputs = [self._full_report(crash)]
         elif crash.cause is Cause.DIED and languages.named(self.greeting.language).has_slow_stacks:
@@ -158,6 +192,19 @@ class Program:
             stacks = (again.outputs[0] for again in repeats if again is not None)
             crash.outputs += itertools.filterfalse(known_stacks.is_inconclusive, stacks)
             self._hangs.append(crash.outputs)
+
+    def _is_due_to_clock(self, crash: ProgramCrash) -> bool:
+        assert self._connection is not None, "it has had the crash"
+        if bubbles.is_certain(crash):
+            return True
+        is_known = crash.cause is Cause.HANG and bool(self._hangs)
+        if is_known or not (self.settings.glue and bubbles.is_possible(crash)):
+            return False
+        self._connection.variables = bubbles.REAL_CLOCK
+        try:
+            return self._crash_of_repeat(crash, self.settings.call_seconds) is None
+        finally:
+            self._connection.variables = {}
 
     def _replace_inconclusive_stack(self, crash: ProgramCrash) -> None:
         for _ in range(MOST_RETRIES):
@@ -181,6 +228,10 @@ class Program:
 
     def _repeated(self, crash: ProgramCrash, limit_s: float) -> ProgramCrash | None:
         """Return the same kind of crash in a new run with full reports, if its calls cause one."""
+        again = self._crash_of_repeat(crash, limit_s)
+        return again if again is not None and again.cause is crash.cause else None
+
+    def _crash_of_repeat(self, crash: ProgramCrash, limit_s: float) -> ProgramCrash | None:
         assert self._connection is not None, "it has had the crash"
         self._connection.start()
         *earlier, last = (exchange.request for exchange in crash.exchanges)
@@ -189,7 +240,7 @@ class Program:
                 self._exchange(request, request.line(), self.settings.call_seconds)
             self._exchange(last, last.line(), limit_s)
         except ProgramCrash as again:
-            return again if again.cause is crash.cause else None
+            return again
         finally:
             self._connection.stop()
         return None
@@ -197,13 +248,19 @@ class Program:
     def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
         connection = self._running()
         try:
-            reply = wire.reply_in(connection.exchange(line, limit_s))
+            answer = connection.exchange(line, limit_s)
+            if nils.MARK in answer:
+                answer = nils.resolved(answer, request, lambda: self._nulls_of(request))
+            reply = wire.reply_in(answer)
         except wire.MalformedError as error:
             connection.stop()
             raise self._verdict_on_reply(request, error) from None
         except BaseException:  # a late reply would be taken for that of the next call
             connection.stop()
             raise
+        if reply.status is Status.UNFILLED:
+            reason = f"fill it in, in {self.settings.glue or 'its glue'}"
+            raise self.mistaken(f"cannot answer {request.operation}: {reason}")
         if reply.status is Status.ERROR:
             reason = " ".join(str(reply.value).split())[:200]
             raise self.mistaken(f"cannot answer {request.operation}: {reason}")
@@ -212,6 +269,20 @@ class Program:
         if connection.used_s:  # a slow call may have left much garbage behind
             self._unweighed = WEIGHING_INTERVAL
         return reply
+
+    def _nulls_of(self, request: Request) -> frozenset[bytes]:
+        """Return the words with which the operation of a request answers where a null is due."""
+        name = request.operation
+        if name not in self._nulls and name in self.operations:
+            connection = self._running()
+            words: list[bytes] = []
+            try:
+                for probe in nils.probes(self.operations[name], request):
+                    words += connection.exchange(probe.line(), self.settings.call_seconds).split()
+            except ProgramCrash:  # the checks will find this crash with an input of its own
+                connection.stop()
+            self._nulls[name] = frozenset(words)
+        return self._nulls.get(name, frozenset())
 
     def _verdict_on_reply(self, request: Request, error: wire.MalformedError) -> Exception:
         """Return the crash for an unreadable reply, or the mistake if the glue never worked."""
@@ -222,14 +293,14 @@ class Program:
             return ProgramCrash(Cause.MALFORMED_REPLY, reason)
         return self.mistaken(f"breaks the protocol: {reason}: see {languages.PAGE}")
 
-    def mistaken(self, reason: str) -> ProgramError:
+    def mistaken(self, reason: str) -> FarmError:
         """Record a breach of the protocol, and return the error that ends the job."""
         self.mistake = ProgramError(f"{self.settings.subject} {reason}")
         return self.mistake
 
     def _running(self) -> Connection:
         if self.mistake is not None:
-            raise ProgramError(str(self.mistake))
+            raise type(self.mistake)(str(self.mistake))
         connection = self._connection
         if connection is None or connection.owner != os.getpid():
             connection = self._connection = Connection(self.settings)
@@ -248,6 +319,11 @@ def shared(settings: ProgramSettings) -> Program:
     if settings not in _programs:
         _programs[settings] = Program(settings)
     return _programs[settings]
+
+
+def are_used() -> bool:
+    """Return whether this process tests a program."""
+    return bool(_programs)
 
 
 def close_all() -> None:

@@ -7,6 +7,7 @@ import pathlib
 import select
 import signal
 import time
+from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.targets.support import deadlines, temporary_folders
@@ -76,6 +77,8 @@ class Connection:
         """Whether the running program reports a crash without symbols."""
         self.filling_s = FILLING_PATIENCE * settings.call_seconds
         """The time for which one call may keep filling the memory."""
+        self.variables: Mapping[str, str] = {}
+        """Further environment variables for the next start."""
 
     def start(self, *, is_brief: bool = False) -> None:
         """Start the program and read its first line. Raise ProgramError if that fails."""
@@ -188,6 +191,7 @@ class Connection:
         settings = self._settings
         variables = {
             **_VARIABLES,
+            **self.variables,
             **(self._coverage.variables() if self._coverage else {}),
             wire.REQUESTS: str(self._folder / "requests"),
             wire.REPLIES: str(self._folder / "replies"),
@@ -195,6 +199,8 @@ class Connection:
         for name, options in _OPTIONS.items():
             ours = options.format(memory_mib=settings.memory_mib)
             variables[name] = f"{ours} {os.environ.get(name, '')}".strip()
+        if settings.glue:  # the IDs of an older glue's crashes have the lines of compiled files
+            variables["NODE_OPTIONS"] += " --enable-source-maps"
         if self.is_brief:
             variables["RUST_BACKTRACE"] = "0"
             for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS"):

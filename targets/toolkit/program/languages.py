@@ -54,6 +54,10 @@ class Language:
         del owner
         return f"{self.awaiting}{variable}.{self.name_of(method)}({arguments})"
 
+    def awaited(self, statement: str) -> str:
+        """Return the statement that also waits for the result of its call."""
+        return f"{self.awaiting}{statement}"
+
     def argument(self, value: str | bytes | int) -> str:
         """Return the expression for an argument."""
         if isinstance(value, int):
@@ -120,6 +124,11 @@ class Rust(Language):
     def constructor(self, owner: str, method: str) -> str:
         """Return the function that makes an object."""
         return f"{owner.title()}::{method}"
+
+    def awaited(self, statement: str) -> str:
+        """Return the statement that also waits for the result of its call."""
+        call, _, comment = statement.rpartition(");")
+        return f"{call}).await;{comment}"
 
     def text(self, pieces: Pieces) -> str:
         """Return an expression of the type `&str`."""

@@ -46,6 +46,10 @@ class Operation:
     """Whether an optional operation may take its place, which the target's adapter decides."""
     is_poll: bool = False
     """Whether it only returns a list of what has happened since its last call."""
+    null_samples: Sequence[Argument] = ()
+    """The arguments for which the result is a null, or has one."""
+    reads_stream: bool = False
+    """Whether each call continues the input of the one before it."""
 
     @property
     def owner(self) -> str:
@@ -88,6 +92,8 @@ class Interface:
     """
     has_clock: bool = False
     """Whether the results depend on the time of the requests."""
+    has_maps: bool = False
+    """Whether a result may hold maps, and not only records."""
 
     @property
     def name(self) -> str:

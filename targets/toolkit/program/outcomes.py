@@ -8,7 +8,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.program.wire import Reply, Request
+from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Reply, Request
+
+UNNAMED: Final = "an error"
+"""The name that findings give to the class of an error if the program reports none."""
 
 
 class Exchange(NamedTuple):
@@ -30,6 +33,7 @@ class Cause(enum.Enum):
     """The reasons why a call has no reply."""
 
     DIED = "the program died"
+    ERROR = "the call ended with an error that is no rejection"
     HANG = "the program hangs"
     MEMORY = "the program exceeded its memory limit"
     HUGE_REPLY = "the program's reply is too large"
@@ -58,6 +62,10 @@ class ProgramCrash(Exception):
         """The `outputs` of the known hangs, if this call was stopped early because of them."""
         self.exchanges: Sequence[Exchange] = ()
         """The calls on the object up to this one, or only this one if it is no method."""
+        self.report: ErrorReport | None = None
+        """The error of a program that is still running."""
+        self.glue_files: tuple[str, ...] = ()
+        """The user's file of the glue, and then the generated ones."""
 
 
 recordings: Final[list[list[Exchange]]] = []

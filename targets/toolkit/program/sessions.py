@@ -6,15 +6,16 @@ import ast
 import contextlib
 import datetime
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.literals import repetitions
 from fuzzfarm.targets.toolkit.program.languages import Language
 from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.outcomes import Exchange
-from fuzzfarm.targets.toolkit.program.wire import ErrorValue, Reply, Request, Status
+from fuzzfarm.targets.toolkit.program.wire import ErrorValue, Map, Reply, Request, Status
 from fuzzfarm.targets.toolkit.scripts import Step
+from fuzzfarm.targets.toolkit.values import parts
 
 COMMENT: Final = "// "
 MOST_OUTCOME: Final = 400
@@ -26,10 +27,16 @@ _PYTHON: Final = re.compile(
 """A constant or a literal of Python. A text is matched because it may contain such a word."""
 
 
-def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange]) -> list[Step]:
+def steps(
+    language: Language,
+    interface: Interface,
+    exchanges: Sequence[Exchange],
+    awaited: Collection[str] = (),
+) -> list[Step]:
     """Return a statement for each call, with its outcome as a comment.
 
     For an object with a clock, a further statement sets the time whenever that changes.
+    `awaited` has the names of the asynchronous operations.
     """
     found: list[Step] = []
     variables: dict[int | None, str] = {}
@@ -45,6 +52,8 @@ def steps(language: Language, interface: Interface, exchanges: Sequence[Exchange
             suffix = str(made) if made > 1 else ""
             variables[request.number] = interface.name + suffix
         code = _statement(language, operation, request, variables.get(request.number, ""))
+        if operation.name in awaited:
+            code = language.awaited(code)
         is_silent = reply == Reply(Status.OK, None) and index < len(exchanges)
         found.append(Step(code, "" if is_silent else _outcome(language, operation, reply)))
     return found
@@ -124,16 +133,8 @@ def in_language(language: Language, expectation: str) -> str:
 
 
 def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
-    if isinstance(value, list):
-        yield "["
-        for index, item in enumerate(value):
-            if index:
-                yield ", "
-            if depth:
-                yield from _pieces(language, item, depth - 1)
-            else:
-                yield "…"
-        yield "]"
+    if isinstance(value, list | Map):
+        yield from _pieces_of_container(language, value, depth)
     elif isinstance(value, ErrorValue):
         yield f"error({language.quoted(str(value))})"
     elif isinstance(value, str | bytes):
@@ -147,6 +148,21 @@ def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
         yield language.null
     else:
         yield str(value).lower()
+
+
+def _pieces_of_container(
+    language: Language, value: list[object] | Map, depth: int
+) -> Iterator[str]:
+    is_map = isinstance(value, Map)
+    yield "{" if is_map else "["
+    for index, item in enumerate(parts(value)):
+        if index:
+            yield ": " if is_map and index % 2 else ", "
+        if depth:
+            yield from _pieces(language, item, depth - 1)
+        else:
+            yield "…"
+    yield "}" if is_map else "]"
 
 
 def _date(time_ms: object) -> str:

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.program import layout
 
 MODULE: Final = "program"
 """The module in the name of every such subject, as in `sql@program:fuzz`."""
@@ -18,7 +19,7 @@ SETTING: Final = "program"
 """The key of a `ProgramSettings` in the settings of a described subject."""
 INTERFACES: Final = "interfaces"
 """The key of the reference to the target's `Interface` records in those settings."""
-KEYS: Final = ("command", "build", "name", "operation", "memory-mib", "call-seconds")
+KEYS: Final = ("command", "build", "glue", "name", "operation", "memory-mib", "call-seconds")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -30,6 +31,8 @@ class ProgramSettings:
     command: tuple[str, ...] = dataclasses.field(metadata=settings_tables.COMMAND_LINE)
     build: str = ""
     """The shell command that builds the program."""
+    glue: str = ""
+    """The file with the user's calls, if fuzzfarm generates the rest of the program."""
     name: str = ""
     """The name in selections and crash IDs."""
     operation: str = ""
@@ -49,6 +52,14 @@ class ProgramSettings:
         paths = (word for word in self.command if re.fullmatch(r"[^-=][^= ]*", word))
         path = next((word for word in paths if "/" in word or "." in word), self.command[0])
         return path.removeprefix("{project}/")
+
+    @property
+    def glue_files(self) -> tuple[str, ...]:
+        """The real paths of the user's file of the glue, and then those of the generated ones."""
+        if not self.glue:
+            return ()
+        calls = pathlib.Path(self.project, self.glue).resolve()
+        return tuple(map(str, (calls, *layout.generated(calls).values())))
 
     def to_record(self) -> dict[str, Any]:
         """Return the settings as JSON data."""
@@ -77,9 +88,13 @@ def read(table: Mapping[str, Any], folder: pathlib.Path, where: str) -> ProgramS
     own = {key: value for key, value in table.items() if is_key(key)}
     found = settings_tables.read(ProgramSettings, own, where, dashes=True, project=str(folder))
     if not found.command:
-        raise FarmError(f'{where}: command is empty: write command = ["target/debug/fuzz"]')
+        raise FarmError(f'{where}: command is empty: write command = ["fuzz/bin/fuzz_sql"]')
     if not (found.memory_mib > 0 and found.call_seconds > 0):
         raise FarmError(f"{where}: memory-mib and call-seconds must be more than 0")
+    if found.glue and not layout.language_of(pathlib.Path(found.glue)):
+        raise FarmError(
+            f"{where}: glue = {found.glue!r} is no source file: name the one that `fuzz new` wrote"
+        )
     for key, word in (("name", found.name), ("operation", found.operation)):
         if word and word != _as_identifier(word):
             raise FarmError(f"{where}: {key} = {word!r}: write {_as_identifier(word)!r}")

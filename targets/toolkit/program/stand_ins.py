@@ -27,6 +27,7 @@ class Remote:
         self.program = program
         self.interface = interface
         self.operations = {operation.method: operation for operation in interface.operations}
+        program.operations |= {operation.name: operation for operation in interface.operations}
         self.objects = weakref.WeakValueDictionary[int, RemoteObject]()
         """The open objects by their numbers."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
@@ -208,11 +209,19 @@ def _with_error(language: str, above: Sequence[str], calls: Sequence[Call]) -> T
 
 
 def _node(above: Sequence[str], found: Sequence[re.Match[str]]) -> Trace | None:
-    calls = [
-        Call(_javascript_name(it["function"] or ""), it["file"] or "", int(it["line"] or 0))
-        for it in found
-    ]
-    return _with_error(NODE, above, calls)
+    return _with_error(NODE, above, [_node_call(match) for match in found])
+
+
+@functools.lru_cache(maxsize=256)  # a search meets the same few stacks again and again
+def node_calls(frames: str) -> tuple[Call, ...]:
+    """Return the calls in the lines of a Node.js stack, innermost first."""
+    found = (_NODE_CALL.search(line[:MAX_LINE]) for line in frames.splitlines())
+    return tuple(_node_call(match) for match in found if match)
+
+
+def _node_call(match: re.Match[str]) -> Call:
+    name = _javascript_name(match["function"] or "")
+    return Call(name, match["file"] or "", int(match["line"] or 0))
 
 
 def _javascript_name(name: str) -> str:

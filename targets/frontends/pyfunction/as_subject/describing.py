@@ -127,8 +127,7 @@ def _declarations(
     kind = load(f"fuzzfarm.targets.{target}.interface:Features")
     traits = tuple(load(f"fuzzfarm.targets.{target}.interface:Trait"))
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
-    errors = () if is_program else _ERRORS  # a program's reply states what is a rejection
-    common += ((key, tuple[str, ...], features.feature(())) for key in errors)
+    common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
     operations = getattr(sys.modules[kind.__module__], "OPERATIONS", ())
     if operations and not is_program:
@@ -143,7 +142,7 @@ def _declarations(
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
     settings: dict[str, Any] = {}
-    for key in errors:
+    for key in _ERRORS:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
     if methods := values.pop(_METHODS, None):

@@ -15,6 +15,7 @@ from fuzzfarm.targets.toolkit import remarks, resource
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.program import calling, languages, settings
+from fuzzfarm.targets.toolkit.program.errors import ErrorRules
 from fuzzfarm.targets.toolkit.program.operations import Interface
 from fuzzfarm.targets.toolkit.program.outcomes import InputError, ProgramError
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
@@ -37,7 +38,15 @@ class ProgramCode(Code):
         self.contract = Contract.of(record)
         self.owner = None
         self.methods = {}
-        self.modules = self.allow = self.only_allow = ()
+        self.modules = ()
+        self.allow = tuple(record.get("allow", ()))
+        self.only_allow = tuple(record.get("only-allow", ()))
+        self.program.rules = ErrorRules(self.allow, self.only_allow, program.glue_files)
+        if (self.allow or self.only_allow) and self.program.greeting.version == 1:
+            raise ProgramError(
+                f"{program.subject} does not report the classes of its errors: remove `allow` and "
+                "`only-allow`, or move its calls to the glue that `fuzz new` writes now"
+            )
         # The scripts of findings import the code, and running them yields the calls to show.
         module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)
         setattr(module, program.name, types.SimpleNamespace(**{self.interface.name: self.function}))
@@ -46,10 +55,10 @@ class ProgramCode(Code):
             remarks.unchecked("whether the program has today's source", 'build = "COMMAND"')
 
     def rejection(self, error: Exception) -> Rejection | None:
-        """Return the rejection that an exception amounts to. The program's reply states that."""
+        """Return the rejection that an exception amounts to. `Program` has judged it."""
         if not isinstance(error, InputError):
             return None
-        return Rejection(InputError.__name__, "", rejections.OWN, rejections.brief_message(error))
+        return Rejection(type(error).__name__, "", rejections.OWN, rejections.brief_message(error))
 
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
         """Return the task of a function, or else the page that lists those of all methods."""
@@ -64,9 +73,9 @@ class ProgramCode(Code):
             parser._close()
 
     def end_samples(self) -> None:
-        """Raise ProgramError if a sample has met a breach of the protocol, which it hides."""
+        """Raise FarmError if a sample has met an obstacle to any verdict, which it hides."""
         if self.program.mistake is not None:
-            raise ProgramError(str(self.program.mistake))
+            raise self.program.mistake
 
 
 def code_of(record: Mapping[str, Any]) -> Code:

@@ -68,7 +68,7 @@ def test_one_program_may_offer_several_operations(selecting):
         ('sql = { command = ["./a"], code = "a:b" }', "sql", "both code and command"),
         ('sql = { command = ["./a"], name = "a b" }', "sql", "write 'a_b'"),
         ('sql = { command = ["./a"], memory-mib = 0 }', "sql", "more than 0"),
-        ('sql = { command = ["./a"], allow = ["E"] }', "sql", "unknown key 'allow'"),
+        ('sql = { command = ["./a"], glue = "a" }', "sql", "is no source file"),
         ('sql = { command = ["./a"], operation = "b" }', "sql", "choose from normalize"),
         ('sql = [{ command = ["./a"] }, { command = ["b/a"] }]', "sql", "program:a twice"),
         ('kv = { command = ["./a"], concurrent = true }', "kv", "only Python code"),

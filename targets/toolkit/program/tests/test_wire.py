@@ -37,8 +37,12 @@ def test_any_line_is_a_reply_or_malformed(words):
         (b"", "begins with ''"),
         (b"ok", "has 0 values"),
         (b"ok 1 2", "has 2 values"),
-        (b"ok [ 1", r"a \[ without"),
-        (b"ok 1 ]", r"a \] without"),
+        (b"ok [ 1", r"a \[ that is not closed"),
+        (b"ok 1 ]", r"a \] that closes nothing"),
+        (b"ok [ 1 }", "a } that closes nothing"),
+        (b"ok { 1 }", "a key without its value"),
+        (b"fail often s s", "fail ORIGIN"),
+        (b"fail thrown s", "fail ORIGIN"),
         (b"ok s6", "'s6', which is no value"),
         (b"reject 1", "no string after reject"),
     ],
@@ -60,6 +64,11 @@ def test_a_reply_may_be_nested_beyond_the_limit_of_recursion():
     while value:
         value, depth = value[0], depth + 1
     assert depth == 50_000
+
+
+def test_a_map_keeps_keys_that_python_could_not_hash_or_find_again():
+    value = wire.reply_in(b"ok { [ 1 ] s61 NaN 2 NaN 3 }").value
+    assert repr(value) == "{[1]: 'a', nan: 2, nan: 3}"
 
 
 def test_the_example_in_the_reference_is_valid():

@@ -1,0 +1,40 @@
+"""Recognizes the failures of a Go program that its virtual clock may have caused.
+
+That clock is a bubble of `testing/synctest`. Goroutines outside it cannot use its channels, and
+its time stands still while one inside waits for a lock, a socket or such a goroutine.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
+
+REAL_CLOCK: Final = {"FUZZFARM_REAL_CLOCK": "1"}
+"""The environment variable with which the glue serves outside a bubble."""
+OBSTACLE: Final = (
+    "cannot run in the bubble of testing/synctest, which is its virtual clock, because it waits "
+    "for something outside that: replace `go test -c` with `go build` in `build`, and give your "
+    "code the glue's nowMs()"
+)
+_CROSSING: Final = re.compile(r"(?m)^(?:fatal error|panic): .*(?:outside|multiple) .*bubble")
+_DEADLOCK: Final = re.compile(r"(?m)^(?:fatal error|panic): .*(?:deadlock|synctest)")
+_COMPUTING: Final = re.compile(r"\[runn(?:ing|able)[^\]\n]*synctest bubble")
+
+
+def is_certain(crash: ProgramCrash) -> bool:
+    """Return whether Go's runtime has named the bubble as the cause."""
+    return _CROSSING.search(crash.outputs[0]) is not None
+
+
+def is_possible(crash: ProgramCrash) -> bool:
+    """Return whether the bubble is to blame if the same calls work without it."""
+    output = crash.outputs[0]
+    if "synctest bubble" not in output:
+        return False
+    if crash.cause is not Cause.HANG:
+        return _DEADLOCK.search(output) is not None
+    # Without the bubble no time passes, which would also hide an endless loop after a deadline.
+    times = {exchange.request.time_ms for exchange in crash.exchanges}
+    return len(times) == 1 or not _COMPUTING.search(output)
