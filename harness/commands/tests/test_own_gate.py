@@ -13,3 +13,11 @@ def test_each_default_selection_has_a_check_to_run():
     names = planning._built_in_targets(registry, types.SimpleNamespace(root=ROOT))
     assert "resp" in names
     assert {selected.found.name for selected in select(names, registry)} == set(names)
+
+
+def test_a_project_whose_environment_has_fuzzfarm_selects_no_built_in_target(tmp_path):
+    target = discover(ROOT).found["resp"].target
+    folder = tmp_path / ".venv/lib/python3.12/site-packages/fuzzfarm/targets/resp"
+    found = types.SimpleNamespace(name="resp", built_in=True, folder=folder, target=target)
+    registry = types.SimpleNamespace(found={"resp": found})
+    assert planning._built_in_targets(registry, types.SimpleNamespace(root=tmp_path)) == ()

@@ -10,6 +10,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.events.events import Compared, Event, LeftOut, Noticed, TargetChosen
 from fuzzfarm.harness.events.records import Item
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
 from fuzzfarm.harness.planning.options import Options, Sharing
@@ -258,6 +259,7 @@ def _built_in_targets(registry: Registry, changes: Changes) -> tuple[str, ...]:
         found.name
         for found in registry.found.values()
         if found.folder.is_relative_to(changes.root.resolve())
+        and not INSTALLED_FILE.search(str(found.folder))  # the repository may hold its `.venv`
         and not found.target.on_purpose
         and not all(subject.argument for subject in found.target.subjects.values())
         and not all(check.needs_full_name for check in found.target.checks.values())
