@@ -52,15 +52,19 @@ def uninstalled(changes: Changes, jobs: Sequence[Job]) -> Iterator[Item]:
                 yield from _item(changes, file, [*node_locks.mismatches(file, changes.root)])
     if Packages.PYTHON in used:
         for file in of_python(changes):
-            yield from _item(changes, file, [*_python_mismatches(file, project)])
+            yield from _item(changes, file, [*_python_mismatches(changes, file)])
 
 
-def _python_mismatches(file: pathlib.Path, project: pathlib.Path) -> Iterator[Mismatch]:
-    installed = python_packages.installed_versions(project)
+def _python_mismatches(changes: Changes, file: pathlib.Path) -> Iterator[Mismatch]:
+    installed = python_packages.installed_versions(project_root())
+    before = python_locks.requirements(file, changes.before(file))
     for name, wanted in python_locks.requirements(file, content_of(file)).items():
-        for bound in wanted.specifier if name in installed else ():
-            if not bound.contains(installed[name], prereleases=True):
-                yield Mismatch(name, installed[name], bound.version)
+        version = installed.get(name)
+        former = before.get(name, wanted)
+        if version and not python_locks.is_for_other_environment(file, version, former, wanted):
+            for bound in wanted.specifier:
+                if not bound.contains(version, prereleases=True):
+                    yield Mismatch(name, version, bound.version)
 
 
 def _item(changes: Changes, file: pathlib.Path, found: Sequence[Mismatch]) -> Iterator[Item]:

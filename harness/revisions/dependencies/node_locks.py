@@ -72,8 +72,13 @@ def root_of(folder: pathlib.Path, top: pathlib.Path) -> pathlib.Path:
 def digest(root: pathlib.Path, members: Sequence[pathlib.Path]) -> str:
     """Return a hash of all that decides an installation. `members` are relative to `root`."""
     lock = lock_in(root)
-    files = [*filter(None, [lock]), root / _PNPM_WORKSPACE, *sorted(root.glob("patches/*.patch"))]
-    declared = []
+    files = [root / _PNPM_WORKSPACE, *sorted(root.glob("patches/*.patch"))]
+    declared: list[object] = []
+    if lock and (entries := read(lock).get("packages")):
+        # npm also lists the project's own version, which changes with each release.
+        declared.append({path: entry for path, entry in entries.items() if MODULES in path})
+    elif lock:
+        files.append(lock)
     for member in members:
         manifest = read(root / member / MANIFEST)
         keys = (*_DEPENDENCIES, *_SETTINGS, *(["name"] if member.parts else []))

@@ -16,6 +16,8 @@ from packaging.utils import canonicalize_name, parse_wheel_filename
 
 _LOCKS: Final = ("uv.lock", "poetry.lock", "pdm.lock", "pylock.toml")
 _LISTS: Final = ("requirements.txt", "*requirements*.txt", "requirements/*.txt", "constraints*.txt")
+_ENGINES: Final = ("atheris", "fuzzfarm", "hypothesis")
+"""The packages that replay an input, and must read it in the same way in every revision."""
 _INDEX_OPTION: Final = re.compile(
     r"(?m)^(-[fi]|--find-links|--(?:extra-)?index-url)[ =]+(\S+)|^(--no-index)\b"
 )
@@ -42,7 +44,18 @@ def requirements(file: pathlib.Path, content: bytes) -> dict[str, Requirement]:
                 if wanted.marker is None or wanted.marker.evaluate():
                     wanted.marker = None
                     found.setdefault(canonicalize_name(wanted.name), wanted)
-    return found
+    return {name: wanted for name, wanted in found.items() if name not in _ENGINES}
+
+
+def is_for_other_environment(
+    file: pathlib.Path, installed: str, *wanted: Requirement | None
+) -> bool:
+    """Return whether a file like `requirements/oldest.txt` never allowed the installed version."""
+    if file.suffix != ".txt" or file.name == _LISTS[0]:
+        return False
+    return not any(
+        each is None or each.specifier.contains(installed, prereleases=True) for each in wanted
+    )
 
 
 def index_options(file: pathlib.Path) -> Iterator[str]:

@@ -33,12 +33,15 @@ def import_path(revision: Revision) -> list[str]:
         # Both are read as the same file, so that equal relative paths compare as equal.
         today = python_locks.requirements(file, content_of(revision.today(file)))
         for name, wanted in python_locks.requirements(file, content_of(file)).items():
-            if wanted == today.get(name):
+            now = today.get(name)
+            if wanted == now:
                 continue
             if name not in installed:
-                if name not in today:
+                if now is None:
                     removed.setdefault(name, str(wanted))
-            elif text := _other_version(wanted, today.get(name), installed[name]):
+            elif python_locks.is_for_other_environment(file, installed[name], wanted, now):
+                continue
+            elif text := _other_version(wanted, now, installed[name]):
                 other.setdefault(name, text)
     folders = [_install(revision, files, other, installed)] if other else []
     if removed:

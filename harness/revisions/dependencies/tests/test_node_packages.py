@@ -81,6 +81,8 @@ def test_the_base_has_its_own_workspace_packages_and_versions(tree, manager):
     install(tree, manager)
     commit(tree)
     write(tree, {"packages/digest/index.js": exporting("today")})
+    if manager == "npm":
+        run(tree, "npm", "version", "2.0.0", "--no-git-tag-version")
     with base_of(tree, NODE, "packages/app", "shared") as app:
         assert (value(app, "@shop/digest"), version(app, "ms")) == ("base", "2.1.2")
     assert not tree.with_name("home").exists(), "equal lock files need no installation"

@@ -5,6 +5,7 @@ import pathlib
 import sys
 
 import pytest
+from packaging.version import Version
 
 from fuzzfarm.harness.revisions.dependencies import python_locks
 from fuzzfarm.harness.revisions.dependencies.tests.projects import base_of, commit, run, write
@@ -148,6 +149,33 @@ def test_an_upgrade_that_is_not_installed_is_not_tested(tmp_path):
     done = gate(farm)
     assert done.code == 3, done
     assert f"it asks for packaging 999, but {TODAY} is installed" in done.stdout + done.stderr
+
+
+@pytest.mark.integration
+def test_neither_an_engine_nor_a_list_for_another_environment_is_installed(tmp_path):
+    def lists(release):
+        names = {"requirements.txt": "hypothesis", "requirements/oldest.txt": "packaging"}
+        return {file: f"{name}=={release}" for file, name in names.items()}
+
+    farm = project(tmp_path, lists("0.0.1"))
+    write(farm.project, lists("0.0.2"))
+    done = gate(farm)
+    assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done
+
+
+@pytest.mark.integration
+def test_a_raised_lower_bound_is_an_upgrade(tmp_path):
+    tree = tmp_path / "tree"
+    write(tree, {"requirements.txt": "packaging>=20"})
+    commit(tree)
+
+    def release(wanted):
+        write(tree, {"requirements.txt": wanted})
+        with base_of(tree, Packages.PYTHON) as base:
+            return run(base, sys.executable, "-c", "import packaging; print(packaging.__version__)")
+
+    assert release("packaging>=21") == TODAY
+    assert Version(release(f"packaging>={TODAY}")) < Version(TODAY)
 
 
 @pytest.mark.integration
