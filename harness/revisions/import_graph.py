@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import importlib.machinery
 import importlib.util
+import itertools
 import os
 import pathlib
 import pkgutil
@@ -14,6 +15,7 @@ from typing import Final
 
 from fuzzfarm.harness.revisions.imports import defining_module, imports_of
 from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.checkouts import local_projects
 from fuzzfarm.targets.support.foreign_folders import NO_CODE, is_foreign, own_files
 from fuzzfarm.targets.support.inventory.package_files import Package, with_parents
 
@@ -56,6 +58,13 @@ class ImportGraph:
         self._root = root.resolve()
         # The entries of sys.path are strings, so the working directory must be one too.
         self._search_path = [*places, *(place or os.getcwd() for place in sys.path)]  # noqa: PTH109
+        # A workspace package may be installed as a copy, which stands for its source.
+        sources = [str(each) for each in local_projects() if each.is_relative_to(self._root)]
+        earlier = itertools.takewhile(
+            lambda place: not place.endswith("-packages"), self._search_path
+        )
+        first = len([*earlier])
+        self._search_path[first:first] = sources
         self._specs: dict[str, importlib.machinery.ModuleSpec | None] = {}
         self._known: dict[str, _Location] = {}
         self._by_end: Mapping[str, Collection[pathlib.Path]] | None = None

@@ -6,6 +6,7 @@ import pytest
 
 from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.revisions.project_revisions import Builder
+from fuzzfarm.harness.revisions.revision_builds import Packages
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import git
@@ -93,7 +94,8 @@ class Project:
 
     def of_base(self):
         name, scratch = select(["wire@mine"], discover())[0].name, self.folder / "scratch"
-        revision = Builder(Home(self.folder / "home"), name, self.tree, base=self.commit)
+        home = Home(self.folder / "home")
+        revision = Builder(home, name, self.tree, Packages.COMPILED, base=self.commit)
         before = state(self.tree)
         with revision.entered(self.base, scratch):
             revision.built(self.base, scratch)

@@ -10,7 +10,7 @@ from packaging.version import Version
 from fuzzfarm.harness.revisions.dependencies import python_locks
 from fuzzfarm.harness.revisions.dependencies.tests.projects import base_of, commit, run, write
 from fuzzfarm.harness.revisions.revision_builds import Packages
-from fuzzfarm.harness.tests.farm import Farm, download_settings
+from fuzzfarm.harness.tests.farm import ROOT, Farm, download_settings
 from fuzzfarm.targets.support import checkouts
 
 TODAY = importlib.metadata.version("packaging")
@@ -100,6 +100,21 @@ def test_a_package_that_was_installed_from_the_repository_comes_from_the_base(
     monkeypatch.setattr(checkouts, "local_projects", checkouts.local_projects.__wrapped__)
     with base_of(tree, Packages.PYTHON, "app") as app:
         assert run(app, sys.executable, "-c", "import own; print(own.VALUE)") == "base"
+
+
+@pytest.mark.integration
+def test_the_gate_fails_for_a_change_that_breaks_an_installed_workspace_package(tmp_path):
+    correct = "def first(text):\n    return text[:1]\n"
+    library = "import own\n\ndef is_newer(text: str):\n    return own.first(text)\n"
+    farm = project(tmp_path, {"rows.py": library, "libs/own/src/own.py": correct})
+    faulty = correct.replace("[:1]", "[1]")
+    origin = {"url": (farm.project / "libs/own").as_uri(), "dir_info": {}}
+    site = tmp_path / "site-packages"
+    write(site, {"own.py": faulty, "own-1.dist-info/direct_url.json": origin})
+    write(farm.project, {"libs/own/src/own.py": faulty})
+    farm.variables["PYTHONPATH"] = f"{ROOT}:{site}"
+    done = gate(farm)
+    assert (done.code, "as new, because" in done.stderr) == (1, False), done
 
 
 def locked(release):
