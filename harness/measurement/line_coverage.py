@@ -58,16 +58,6 @@ class CoverageCounts:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Reached:
-    """The combined coverage of all inputs. `lost` counts the batches whose process crashed."""
-
-    files: tuple[CoverageCounts, ...]
-    total: CoverageCounts
-    inputs: int
-    lost: int
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
 class CoverageReport:
     """The combined coverage: one entry of `files` and `details` for each file, and the total."""
 

@@ -21,7 +21,6 @@ _REST = {quote: re.compile(rf"(?:[^{quote}\\]|\\.)*", re.DOTALL) for quote in "\
 _ESCAPES = {r"\n": "\n", r"\t": "\t", r"\"": '"', r"\'": "'", "\\\\": "\\"}
 _ESCAPED = re.compile("|".join(re.escape(escape) for escape in _ESCAPES))
 _TITLE = re.compile(r"_{3,} .+ _{3,}|={3,} .+ ={3,}")
-_RULE = re.compile(r"_( _){5,} ?")
 _LOCATION = re.compile(r"(?P<file>[^\s:][^:]*|[A-Za-z]:[^:]+):(?P<line>\d+): ?(?P<rest>.*)")
 _IN = re.compile(r"in (?P<name>.+)")
 _DEFINED = re.compile(r"\s+(?:async )?def (?P<name>\w+)\(")

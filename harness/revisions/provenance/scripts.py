@@ -17,6 +17,8 @@ import urllib.parse
 from collections.abc import Collection, Sequence
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+
 OUTPUTS: Final = frozenset((".js", ".mjs", ".cjs"))
 """The suffixes that a generated script may have."""
 SUFFIXES: Final = OUTPUTS | {".jsx", ".ts", ".mts", ".cts", ".tsx"}
@@ -98,7 +100,7 @@ class Source:
     def __init__(self, path: pathlib.Path, before: bytes) -> None:
         self.path = path
         self.old = Code(before.decode(errors="replace"))
-        self.new = Code(_text_of(path))
+        self.new = Code(text_in(path))
 
 
 class Script:
@@ -106,7 +108,7 @@ class Script:
 
     def __init__(self, path: pathlib.Path, unignored: Collection[pathlib.Path]) -> None:
         self.path = path
-        self._text = _text_of(path)
+        self._text = text_in(path)
         self._unignored = unignored
         self._mapped = _mapped_sources(path, self._text)
         # A bundle's map may only lead to the output of another compiler.
@@ -131,7 +133,7 @@ class Script:
         stems = (self.path.stem, source.path.stem)
         namesakes = {file for file in self._unignored if file.stem in stems}
         others = namesakes - {self.path, source.path}
-        variants = (Code(_text_of(file)) for file in others if file.suffix in SUFFIXES)
+        variants = (Code(text_in(file)) for file in others if file.suffix in SUFFIXES)
         shared = runs & self.code.runs
         return not (shared and any(shared <= variant.runs for variant in variants))
 
@@ -191,13 +193,6 @@ def _share(part: Collection[object], whole: Collection[object]) -> float:
     return sum(member in whole for member in part) / max(len(part), 1)
 
 
-def _text_of(path: pathlib.Path) -> str:
-    try:
-        return path.read_text(encoding="utf-8-sig", errors="replace")
-    except OSError:
-        return ""
-
-
 def _mapped_sources(script: pathlib.Path, text: str) -> dict[pathlib.Path, str | None]:
     """Return the existing files that a script's source map names, with the text that it embeds."""
     comment = _MAP_COMMENT.search(text)
@@ -206,7 +201,7 @@ def _mapped_sources(script: pathlib.Path, text: str) -> dict[pathlib.Path, str |
     found: dict[pathlib.Path, str | None] = {}
     try:
         record = json.loads(
-            base64.b64decode(url.partition(",")[2]) if file is script else _text_of(file)
+            base64.b64decode(url.partition(",")[2]) if file is script else text_in(file)
         )
         contents = dict(enumerate(record.get("sourcesContent") or ()))
         for index, name in enumerate(record["sources"]):

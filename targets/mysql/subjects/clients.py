@@ -67,3 +67,14 @@ def quiet() -> Iterator[None]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         yield
+
+
+def fetched(cursor: Any, options: Options) -> Any:
+    """Return the rows of a PEP 249 cursor, in the way that the options ask for."""
+    if options.command == "early":
+        row = cursor.fetchone()
+        return [] if row is None else [row]
+    if options.command != "fetch-some":
+        return cursor.fetchall()
+    first = cursor.fetchone()
+    return ([] if first is None else [first]) + [*cursor.fetchmany(2), *cursor.fetchall()]

@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
 from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
 from fuzzfarm.targets.mysql.subjects import sessions
-from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results
+from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results, fetched
 from fuzzfarm.targets.mysql.subjects.connector_session import connection_class
 
 _CHARSETS: Final = {"utf8mb3": "utf8"}
@@ -172,7 +172,7 @@ def _answer(cursor: Any, options: Options) -> Answer:
     description = cursor.description
     if not description:
         return Answer(affected=cursor.rowcount, insert_id=cursor.lastrowid)
-    rows = _fetched(cursor, options)
+    rows = fetched(cursor, options)
     names = tuple(column[0] for column in description)
     if options.command == "dictionary":
         rows = [tuple(row.values()) for row in rows]
@@ -182,13 +182,3 @@ def _answer(cursor: Any, options: Options) -> Answer:
         types=tuple(column[1] for column in description),
         affected=cursor.rowcount if options.command == "query" else None,
     )
-
-
-def _fetched(cursor: Any, options: Options) -> Any:
-    if options.command == "early":
-        row = cursor.fetchone()
-        return [] if row is None else [row]
-    if options.command != "fetch-some":
-        return cursor.fetchall()
-    first = cursor.fetchone()
-    return ([] if first is None else [first]) + [*cursor.fetchmany(2), *cursor.fetchall()]

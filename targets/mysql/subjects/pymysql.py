@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
 from fuzzfarm.targets.mysql.subjects import sessions
-from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results, known
+from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results, fetched, known
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 
@@ -138,7 +138,7 @@ def _answer(cursor: Any, options: Options) -> Answer:
     description = cursor.description
     if description is None:
         return Answer(affected=cursor.rowcount, insert_id=cursor.lastrowid)
-    rows = _fetched(cursor, options)
+    rows = fetched(cursor, options)
     names = tuple(column[0] for column in description)
     if options.command == "dictionary":
         rows = [tuple(row.values()) for row in rows]
@@ -149,13 +149,3 @@ def _answer(cursor: Any, options: Options) -> Answer:
         affected=cursor.rowcount if options.command in ("query", "dictionary", "raw") else None,
         warnings=getattr(cursor, "warning_count", None) if options.command == "query" else None,
     )
-
-
-def _fetched(cursor: Any, options: Options) -> Any:
-    if options.command == "early":
-        row = cursor.fetchone()
-        return [] if row is None else [row]
-    if options.command != "fetch-some":
-        return cursor.fetchall()
-    first = cursor.fetchone()
-    return ([] if first is None else [first]) + [*cursor.fetchmany(2), *cursor.fetchall()]

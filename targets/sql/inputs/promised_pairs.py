@@ -17,7 +17,6 @@ from fuzzfarm.targets.sql.inputs.pairs import WORD_MARKER, Claim, Pair
 
 Texts = list[tuple[str, str]]
 _WHERE: Final = "SELECT a FROM t WHERE "
-_CONDITION: Final = _WHERE + "{}"
 _VALUE: Final = _WHERE + f"b = {{}} AND c = '{WORD_MARKER}'"
 _LIST: Final = _WHERE + "b IN ({}) AND c = 1"
 _GAP: Final = "SELECT a{0}FROM t{0}WHERE b = 1"
