@@ -31,7 +31,6 @@ _SETTINGS: Final = {
     "build-dir": ("CARGO_BUILD_BUILD_DIR",),
 }
 """The keys of Cargo's table `build` that move its results, and the variables that override them."""
-_LOCK: Final = "Cargo.lock"
 _TAG: Final = "CACHEDIR.TAG"
 _HASH: Final = re.compile(r"-([0-9a-f]{16})(?:\.\w+)?$")
 _LIBRARIES: Final = (".rlib", ".rmeta", ".so", ".dylib")
@@ -65,11 +64,6 @@ def lend(tree: pathlib.Path, checkout: pathlib.Path) -> None:
     manifests = _manifests(checkout)
     if not manifests:
         return
-    for lock in (manifest.with_name(_LOCK) for manifest in manifests):
-        # A revision without a lock file would get the newest versions, and have to compile them.
-        with contextlib.suppress(OSError):
-            if not os.path.lexists(lock):
-                shutil.copyfile(tree / lock.relative_to(checkout), lock)
     own = set()
     for manifest in (*manifests, *_manifests(tree)):
         with contextlib.suppress(FarmError, LookupError, TypeError):  # such as a bare workspace

@@ -145,3 +145,27 @@ def test_a_failed_build_runs_once_and_is_not_tested(farm, entry):
     assert done.code == 3, done.stdout + done.stderr
     assert "error: expected expression" in " ".join(done.stdout.split())
     assert builds(farm) == (1, 0)
+
+
+@pytest.mark.parametrize("command", [("run",), ("gate", "--base", "main")], ids=str)
+def test_another_server_that_passes_does_not_excuse_a_failed_build(farm, command):
+    other = (ENTRY + BUILD).replace("mine", "other").replace("sh -e build.sh", "echo no; false")
+    (farm.project / "pyproject.toml").write_text(ENTRY + BUILD + other)
+    commit(farm)
+    replace(farm.project / "handle.c", CORRECT, "/* a comment */")
+    done = farm.fuzz(*command, *SHORT)
+    assert (done.code, "tested 1 of 2" in done.stdout) == (3, True), done.stdout + done.stderr
+
+
+def test_a_cluster_runs_the_program_that_its_build_makes(farm):
+    programs.require("redis-server")
+    (farm.project / "pyproject.toml").write_text("""[tool.fuzzfarm.clusters.mine]
+nodes = 1
+command = ["{project}/node", "--bind", "{address}", "--dir", "{dir}", "--protected-mode", "no"]
+build = 'ln -sf "$(command -v redis-server)" node'
+client = "resp://{address}:6379"
+promises = ["convergence"]
+faults = ["pause"]
+""")
+    done = farm.fuzz("run", "cluster@mine", "--executions", "1", "--jobs", "1")
+    assert done.code == 0, done.stdout + done.stderr

@@ -176,7 +176,7 @@ def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
     if item.subject.described is None or CommonSettings.of_subject(item.subject).build:
         return False  # a manifest or the settings name whatever has a build
-    if item.subject.of_target:
+    if item.subject.of_target or item.entry.get("build"):
         return False  # the settings name it
     if item.check_name == front_ends.named(item.found.name).package_check:
         return False  # a package runs only if nothing else does

@@ -158,6 +158,8 @@ def has_broken(change: Changes, job: Job, refusal: str, deadline_s: float) -> bo
     if not change.commit:
         return False
     described = job.selected.subject.described
+    if described and not described.source:
+        return True  # the settings name a server or a cluster
     source = os.path.relpath(described.source, change.root) if described else ""
     if not git.output_or_empty(change.root, "ls-tree", change.commit, "--", source):
         return change.root / source in change.files
