@@ -108,7 +108,8 @@ def test_the_change_that_adds_the_setting_does_not_fail_for_an_old_bug(farm):
     assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
 
 
-def test_a_binary_without_a_build_passes_the_gate_only_if_it_is_newer_than_the_change(farm):
+@pytest.mark.parametrize("changed", ["server.c", "limits.h"])
+def test_a_binary_without_a_build_must_be_newer_than_the_change(farm, changed):
     def build_by_hand():
         (farm.project / "pyproject.toml").write_text(ENTRY + BUILD)
         assert farm.fuzz("run", "wire@mine", *SHORT).code == 0
@@ -116,10 +117,11 @@ def test_a_binary_without_a_build_passes_the_gate_only_if_it_is_newer_than_the_c
 
     build_by_hand()
     commit(farm)
-    replace(farm.project / "handle.c", CORRECT, "/* a comment */")
+    with (farm.project / changed).open("a") as file:
+        file.write("#define LIMIT 1\n")
     done = gate(farm)
-    assert done.code == 3
-    assert "out/server is older than handle.c: add `build" in " ".join(done.stdout.split())
+    assert (done.code, done.stdout.count("`build")) == (3, 1), done.stdout
+    assert "out/server" in done.stdout
     build_by_hand()
     assert gate(farm).code == 0
 

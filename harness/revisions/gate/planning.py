@@ -116,18 +116,17 @@ class Gate:
                 supplementary=frozenset(job.name for job in packages if job not in needed),
             )
 
-        running = [job.selected for job in jobs if job.name not in resting]
-        stale = [*stale_binaries.items(running, self._changes)]
-
         def conclude(results: obligations.Results) -> Iterator[Item]:
             yield from imports.items()
-            yield from stale
             ran = [job for job in jobs if job.name in results.jobs]
             yield from upgrades.uninstalled(self._changes, ran)
+            of_sources = sources.items(results.jobs)
+            if not any(item["exit_code"] for item in of_sources.values()):
+                yield from stale_binaries.items([job.selected for job in ran], self._changes)
             yield from lost_tests.items(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs
-            for item in code.items(results, imports.imported, sources.items(results.jobs)):
+            for item in code.items(results, imports.imported, of_sources):
                 if is_untested and item["kind"] == Owed.FILE and not item["tested"]:
                     item["exit_code"] = NOT_TESTED
                 yield item

@@ -1,4 +1,8 @@
-"""Finds the programs and servers that nothing builds, and that are older than the change."""
+"""Finds the programs and servers that nothing builds, and that are older than the change.
+
+This covers the files that a binary need not name, such as lock files and headers. For all other
+sources, `provenance` finds out which binary they belong to.
+"""
 
 from __future__ import annotations
 
@@ -21,11 +25,12 @@ from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 _MANIFESTS: Final = ("Cargo.toml", "Cargo.lock", "go.mod", "go.sum")
+_NAMED_BY_BINARIES: Final = (".rs", ".go", ".c", ".cc", ".cpp", ".cxx")
 
 
 def items(selections: Sequence[Selected], changes: Changes) -> Iterator[Item]:
     """Yield an item for each subject without `build` whose binary cannot contain the change."""
-    sources = [file for file in changes.files if _is_source(file.relative_to(changes.root))]
+    sources = [file for file in changes.files if _is_input(file.relative_to(changes.root))]
     if not sources:
         return
     newest = max(sources, key=_changed_s)
@@ -42,9 +47,10 @@ def items(selections: Sequence[Selected], changes: Changes) -> Iterator[Item]:
             yield obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED)
 
 
-def _is_source(file: pathlib.PurePath) -> bool:
-    is_test = file.name.endswith("_test.go") or "tests" in file.parts
-    return (is_compiled(file) or file.name in _MANIFESTS) and not is_test
+def _is_input(file: pathlib.PurePath) -> bool:
+    if file.suffix in _NAMED_BY_BINARIES or "tests" in file.parts:
+        return False
+    return is_compiled(file) or file.name in _MANIFESTS
 
 
 def _binaries(item: Selected) -> list[pathlib.Path]:
