@@ -75,6 +75,8 @@ class _Command:
         self, client: Client, pid: int, denial: Denial, expects_reply: bool
     ) -> None:
         """Record a connection attempt by native code or a subprocess, which waits meanwhile."""
+        if denial.peer is Peer.ABSENT and denial.resource.startswith(f"{self.root}/"):
+            return  # no server of the user's could be in the job's own folder, where tsx looks
         group = os.getpgid(pid)
         is_judged = client.is_isolated or client.is_application
         if group in self._denied_groups and not is_judged:

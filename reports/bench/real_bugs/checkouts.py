@@ -15,7 +15,7 @@ from fuzzfarm.reports.bench.subjects.projects import commit_all
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 
-_IGNORED: Final = ".fuzz/\n.hypothesis/\n__pycache__/\nnode_modules/\n/target/\n/fuzz/bin/\n"
+_IGNORED: Final = ".fuzz/\n.hypothesis/\n__pycache__/\nnode_modules/\n/target/\n"
 
 
 def undone(buggy: str, fixed: str, pattern: str) -> str:
