@@ -15,7 +15,8 @@ RUST_WAITS = {
         let wait = || {
             let (lock, signal) = (std::sync::Mutex::new(()), std::sync::Condvar::new());
             let pause = Duration::from_micros(100);
-            signal.wait_timeout_while(lock.lock().unwrap(), pause, |_| true).unwrap().1.timed_out()
+            let ended = signal.wait_timeout_while(lock.lock().unwrap(), pause, |_| true).unwrap().1;
+            ended.timed_out()
         };
         let (sender, receiver) = std::sync::mpsc::channel();
         std::thread::spawn(move || sender.send(wait()));

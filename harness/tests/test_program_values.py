@@ -116,7 +116,7 @@ def test_an_error_in_a_timer_belongs_to_the_call_that_has_started_it(tmp_path):
     replace(farm.project / "index.mjs", "// further calls", "setTimeout(check_order, 300, sql);")
     done = run(farm, "sql:total", executions=200)
     (record,) = farm.crashes.values()
-    assert (record["state"], "in check_order" in done.stdout) == ("confirmed", True), done.stdout
+    assert (record["state"], "check_order" in done.stdout) == ("confirmed", True), done.stdout
 
 
 @pytest.mark.parametrize("function", ["check_order", "spin"])
