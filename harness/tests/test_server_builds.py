@@ -171,3 +171,10 @@ faults = ["pause"]
 """)
     done = farm.fuzz("run", "cluster@mine", "--executions", "1", "--jobs", "1")
     assert done.code == 0, done.stdout + done.stderr
+
+
+def test_the_doctor_accepts_a_server_that_is_not_built_yet(farm):
+    done = farm.fuzz("doctor")
+    assert (done.code, "a run builds out/server" in done.stdout) == (0, True), done.stdout
+    (farm.project / "pyproject.toml").write_text(ENTRY)
+    assert farm.fuzz("doctor").code == 3

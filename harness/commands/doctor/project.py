@@ -13,7 +13,7 @@ from typing import Final
 
 from fuzzfarm.harness.commands.doctor import servers, toolchains
 from fuzzfarm.harness.engines.programs.recordings import of_few_tests
-from fuzzfarm.harness.jobs import recordings, single_task
+from fuzzfarm.harness.jobs import builder, recordings, single_task
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.prerequisites import Prerequisite, of_error
@@ -245,7 +245,7 @@ def _load(job: Job) -> _Outcome:
     # Building a native target or installing a pinned release would take minutes.
     if item.version or not job.usual_engine.is_python or item.check.needs_full_name:
         return _Outcome()
-    if item.program is not None and item.program.build:
+    if builder.own_build(item):
         return _Outcome()
     try:
         with temporary_folder("fuzzfarm-doctor-") as scratch:

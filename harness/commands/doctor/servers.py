@@ -91,6 +91,8 @@ def _server(entry: ServerSettings) -> Prerequisite:
     if python_probe.is_python(entry):
         return Prerequisite(what, "ok", "Python code is instrumented when it starts", required=True)
     found = [_program(word, entry) for word in entry.command]
+    if entry.build and not found[0]:
+        return Prerequisite(what, "ok", f"a run builds {entry.command[0]}", required=True)
     libraries = _variable("LD_LIBRARY_PATH", entry.environment, entry.project)
     # A wrapper such as `env` has the real program among its arguments.
     for path in filter(None, found):
@@ -121,6 +123,8 @@ def _absent(
 ) -> Prerequisite | None:
     """Return the finding for the programs and scripts that are not there, if there are any."""
     names = dict.fromkeys(name for words in commands if words for name in _lacking(words, entry))
+    if entry.build:  # each run builds the project's own files first
+        names = {name: None for name in names if "/" not in name and "." not in name}
     if not names:
         return None
     fix = "build or install it, make it executable, or correct the command"
