@@ -107,7 +107,8 @@ def _lend_profile(profile: pathlib.Path, copy: pathlib.Path, own: set[str]) -> N
         if step.name.rpartition("-")[0] not in own
         and not (copy / FINGERPRINTS / step.name).exists()
     }
-    (copy / "deps").mkdir(parents=True, exist_ok=True)
+    for name in ("deps", FINGERPRINTS):
+        (copy / name).mkdir(parents=True, exist_ok=True)
     if (profile.parent / _TAG).is_file():  # Cargo marks only a folder that it creates
         shutil.copyfile(profile.parent / _TAG, copy.parent / _TAG)
     for file in (profile / "deps").iterdir():

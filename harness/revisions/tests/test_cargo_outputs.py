@@ -157,3 +157,15 @@ def test_the_gate_does_not_compile_the_dependencies_of_a_cargo_fuzz_target(tmp_p
     done = farm.fuzz("gate", "--base", "HEAD", "--jobs", "1", "--executions", "20000")
     assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
     assert (tmp_path / "engine/builds").read_text() == "built\n"
+
+
+def test_the_program_of_a_crate_without_dependencies_is_kept_without_cargo_s_files(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
+    programs.commit(farm)
+    with (farm.project / "src/lib.rs").open("a") as file:
+        file.write("// A comment.\n")
+    done = farm.fuzz("gate", "sql:total", "--base", "main", "--jobs", "1", "--executions", "20")
+    assert done.code == 0, done.stdout + done.stderr
+    (kept,) = (farm.home / kept_builds.FOLDER).iterdir()
+    assert (kept / "files/fuzz/bin/fuzz_sql").is_file()
+    assert not any(kept.rglob("*.rmeta"))
