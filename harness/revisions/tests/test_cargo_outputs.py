@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from fuzzfarm.harness.jobs import builder
+from fuzzfarm.harness.revisions import kept_builds
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.revisions.revision_builds import Packages
 from fuzzfarm.harness.support.home import Home
