@@ -13,10 +13,10 @@ from typing import Final, TypeVar
 from fuzzfarm.harness.failures import server_reports
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.failures.log_prefixes import plain_lines
-from fuzzfarm.harness.failures.native import report, stacks, traces
+from fuzzfarm.harness.failures.native import go, report, stacks, traces
 from fuzzfarm.harness.failures.native.blame import blamed, in_loop
 from fuzzfarm.harness.failures.native_reports import parsed_output
-from fuzzfarm.targets.toolkit.program import errors
+from fuzzfarm.targets.toolkit.program import bubbles, errors
 from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED, Cause, InputError, ProgramCrash
 from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Origin
 from fuzzfarm.targets.toolkit.servers import failures, stack_traces
@@ -92,6 +92,9 @@ def _failure(
 
 
 def _of_death(code: int | None, output: str, glue: Sequence[str]) -> Failure:
+    if glue and (blocked := bubbles.deadlocked_call(output)):
+        frames = _without_glue(go.stack_in(blocked), glue)
+        return in_loop(report.failure(report.PROGRAM, report.HANG, "", frames))
     found = server_reports.of_output(failures.ServerFailure(failures.DIED, code, output))
     if found.frames and not any(_HANDLER.fullmatch(frame.function) for frame in found.frames):
         frames = _without_glue(found.frames, glue)

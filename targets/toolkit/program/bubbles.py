@@ -38,3 +38,12 @@ def is_possible(crash: ProgramCrash) -> bool:
     # Without the bubble no time passes, which would also hide an endless loop after a deadline.
     times = {exchange.request.time_ms for exchange in crash.exchanges}
     return len(times) == 1 or not _COMPUTING.search(output)
+
+
+def deadlocked_call(output: str) -> str:
+    """Return the stack of the call if the bubble has ended the program for a deadlock, or ""."""
+    if _DEADLOCK.search(output):
+        for goroutine in output.split("\n\n"):
+            if "fuzzfarmAnswer" in goroutine:
+                return goroutine.partition("\n")[2]
+    return ""
