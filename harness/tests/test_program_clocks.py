@@ -125,4 +125,4 @@ def test_go_code_that_cannot_run_in_a_bubble_is_not_tested(tmp_path, statement):
 
 def test_a_true_deadlock_in_go_is_a_crash(tmp_path):
     done = run(go_store(tmp_path, "<-make(chan bool)"), 2)
-    assert (done.code, "in Store.Set" in done.stdout) == (1, True), done.stdout
+    assert (done.code, "hang in keel.Store.Set" in done.stdout) == (1, True), done.stdout

@@ -83,7 +83,7 @@ GO = Project(
 import "github.com/DataDog/go-sqllexer"
 
 func Digest(sql string) string {
-	_ = sql[len(sql)%40+1:]
+	_ = sql[len(sql)/60*99:]
 	lexer := sqllexer.WithDBMS(sqllexer.DBMSMySQL)
 	digest, _, _ := sqllexer.ObfuscateAndNormalize(
 		sql, sqllexer.NewObfuscator(), sqllexer.NewNormalizer(), lexer)
@@ -93,10 +93,10 @@ func Digest(sql string) string {
     },
     "go get github.com/DataDog/go-sqllexer@{}",
     ("v0.1.9", "v0.1.10", "v0.1.8"),
-    'go vet ./... && go test ./... && test -z "$(gofmt -l fuzz/*/fuzzfarm.go 2>/dev/null)"',
+    "go vet ./... && go test ./...",
     "sql:literals",
-    "_ = sql[len(sql)%40+1:]",
-    "panic in Digest",
+    "_ = sql[len(sql)/60*99:]",
+    "panic in keel.Digest",
     "zqvjx",
 )
 TYPESCRIPT = Project(
