@@ -30,6 +30,7 @@ class Project(NamedTuple):
     """The statement that the fix removes."""
     own_crash: str
     regression: str
+    declarations: str = ""
 
 
 RUST = Project(
@@ -97,7 +98,8 @@ func Digest(sql string) string {
     "sql:literals",
     "_ = sql[len(sql)/60*99:]",
     "panic in keel.Digest",
-    "zqvjx",
+    "double",
+    'hides = ["double-quotes"]\n',
 )
 TYPESCRIPT = Project(
     Library(
@@ -150,6 +152,7 @@ def test_the_gate_passes_a_harmless_upgrade_and_fails_for_a_bad_one(tmp_path, pr
     first, harmless, faulty = project.releases
     shell(farm, project.install.format(first))
     programs.add_glue(farm, library)
+    replace(farm.project / "pyproject.toml", "command =", f"{project.declarations}command =")
     commit(farm)
 
     done = farm.fuzz("run", project.selection, *SHORT, "--all")
