@@ -1,12 +1,17 @@
 """The glue for JavaScript in a real Node.js: its virtual time, and the verdicts on its errors."""
 
+from unittest import mock
+
 import pytest
 
 from fuzzfarm.harness.failures.program_reports import failure_of_crash
 from fuzzfarm.harness.tests import programs
+from fuzzfarm.targets.resp.subjects import program as resp
 from fuzzfarm.targets.toolkit.program import calling, settings
+from fuzzfarm.targets.toolkit.program.connection import Connection
 from fuzzfarm.targets.toolkit.program.errors import ErrorRules
 from fuzzfarm.targets.toolkit.program.outcomes import InputError, ProgramCrash
+from fuzzfarm.targets.toolkit.program.stand_ins import Remote
 from fuzzfarm.targets.toolkit.program.wire import Request
 
 pytestmark = pytest.mark.integration
@@ -198,3 +203,36 @@ def test_the_settings_name_a_class_or_its_ancestor(program):
         act(program, "subclass")
     with pytest.raises(ProgramCrash):
         act(program, "plain")
+
+
+def test_a_stream_takes_one_round_trip_and_a_crash_in_it_is_blamed_on_its_chunk(tmp_path):
+    farm = programs.project_of(tmp_path, programs.RESP_PARSER)
+    ending = 'if (chunk[0] === 33) process.exit(9); if (chunk[0] === 63) throw new Error("no");'
+    programs.replace(
+        farm.project / "fuzz/fuzz_parser.mjs", "return this.", f"{ending} return this."
+    )
+    ((_, entry),) = programs.entries(farm)
+    program = calling.Program(settings.read(entry, farm.project, ""))
+    remote = Remote(program, resp.INTERFACES[1])
+
+    def read(*chunks):
+        remote.expect_stream(chunks)
+        parser = remote.stand_in()
+        try:
+            return [parser.feed(chunk) for chunk in chunks]
+        finally:
+            parser._close()
+
+    try:
+        with mock.patch.object(
+            Connection, "exchange", autospec=True, side_effect=Connection.exchange
+        ) as exchange:
+            assert read(b":", b"1\r", b"\n") == [[], [], [1]]
+            with pytest.raises(InputError):
+                read(b":", b"?", b"!")
+        assert (exchange.call_count, program.starts) == (2, 1)
+        with pytest.raises(ProgramCrash) as raised:
+            read(b":", b"!", b"1")
+        assert raised.value.exchanges[-1].request.arguments == (b"!",)
+    finally:
+        program.close()

@@ -115,7 +115,7 @@ TYPESCRIPT = Project(
   "type": "module",
   "main": "dist/index.js",
   "scripts": {
-    "build": "tsc src/index.ts --target es2022 --module nodenext --skipLibCheck --sourceMap --outDir dist",
+    "build": "tsc src/index.ts --module nodenext --skipLibCheck --sourceMap --outDir dist",
     "test": "npm run build && node --test"
   },
   "devDependencies": { "typescript": "5.9.3" }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import itertools
 import os
 from collections.abc import Sequence
@@ -58,6 +59,8 @@ class Program:
         self.rules = errors.ErrorRules(glue_files=settings.glue_files)
         self.operations: dict[str, Operation] = {}
         """The declarations of the operations that targets have asked for."""
+        self._ahead = collections.deque[tuple[bytes, bytes]]()
+        """The lines that were sent before their calls, each with its reply."""
         self._nulls: dict[str, frozenset[bytes]] = {}
         self._connection: Connection | None = None
         self._greeting: wire.Greeting | None = None
@@ -108,6 +111,24 @@ class Program:
             if procfs.resident_bytes(connection.pid) > LEAKED_SHARE * limit_bytes:
                 connection.stop()
         self._running()
+
+    def send_ahead(self, requests: Sequence[Request]) -> None:
+        """Send the next calls in one line. After one without a result, only the last is made."""
+        connection = self._running()
+        lines = [request.line() for request in requests]
+        batch = wire.SEPARATOR.join(line[:-1] for line in lines) + b"\n"
+        try:
+            replies = connection.exchange(batch, self._limit_s()).split(wire.SEPARATOR)
+        except BaseException as error:
+            connection.stop()
+            # The calls are then made one by one, which shows the one that is to blame.
+            if not isinstance(error, ProgramCrash | wire.MalformedError):
+                raise
+            return
+        made = [*lines[: len(replies) - 1], lines[-1]]
+        self._ahead = collections.deque(zip(made, replies, strict=False))
+        if connection.used_s:
+            self._unweighed = WEIGHING_INTERVAL
 
     def call(self, request: Request, earlier: list[Exchange] | None = None) -> object:
         """Return the result of a call, and append the call to the `earlier` ones of its object.
@@ -234,6 +255,7 @@ class Program:
     def _crash_of_repeat(self, crash: ProgramCrash, limit_s: float) -> ProgramCrash | None:
         assert self._connection is not None, "it has had the crash"
         self._connection.start()
+        self._ahead.clear()
         *earlier, last = (exchange.request for exchange in crash.exchanges)
         try:
             for request in earlier:
@@ -248,7 +270,7 @@ class Program:
     def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
         connection = self._running()
         try:
-            answer = connection.exchange(line, limit_s)
+            answer = self._answer_ahead(line) or connection.exchange(line, limit_s)
             if nils.MARK in answer:
                 answer = nils.resolved(answer, request, lambda: self._nulls_of(request))
             reply = wire.reply_in(answer)
@@ -269,6 +291,14 @@ class Program:
         if connection.used_s:  # a slow call may have left much garbage behind
             self._unweighed = WEIGHING_INTERVAL
         return reply
+
+    def _answer_ahead(self, line: bytes) -> bytes:
+        """Return the reply that `send_ahead` has received for a line, or none."""
+        while self._ahead:
+            sent, answer = self._ahead.popleft()
+            if sent == line:
+                return answer
+        return b""
 
     def _nulls_of(self, request: Request) -> frozenset[bytes]:
         """Return the words with which the operation of a request answers where a null is due."""
@@ -307,6 +337,7 @@ class Program:
         if not connection.pid:
             connection.start(is_brief=self._stacks.wants_brief_reports)
             self.starts += 1
+            self._ahead.clear()
             self._latest_ms = self._unweighed = 0
         return connection
 

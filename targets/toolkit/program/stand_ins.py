@@ -6,11 +6,11 @@ import functools
 import inspect
 import itertools
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Final
 
 from fuzzfarm.targets.toolkit.program.calling import Program
-from fuzzfarm.targets.toolkit.program.operations import CLOSE, CONSTRUCTORS, OPEN, Interface
+from fuzzfarm.targets.toolkit.program.operations import CLOSE, CONSTRUCTORS, NEW, OPEN, Interface
 from fuzzfarm.targets.toolkit.program.outcomes import Exchange, ProgramCrash
 from fuzzfarm.targets.toolkit.program.wire import Request
 from fuzzfarm.targets.toolkit.world import surroundings
@@ -49,6 +49,24 @@ class Remote:
         request = Request(operation.name, _now_ms(), operation.checked(arguments))
         self.program.prepare(request.time_ms, has_objects=False)
         return self.program.call(request)
+
+    def prepare_for_object(self) -> int:
+        """Make the program fit for a new object, and return the number for that."""
+        is_alive = (self.program.is_running(other._start) for other in self.objects.values())
+        self.program.prepare(_now_ms(), has_objects=any(is_alive))
+        # Numbers are used again, so that a program needs no message about an abandoned object.
+        return next(number for number in itertools.count() if number not in self.objects)
+
+    def expect_stream(self, chunks: Sequence[bytes]) -> None:
+        """Send the whole life of the next object at once, if it reads a stream."""
+        feed = next((each for each in self.interface.operations if each.reads_stream), None)
+        if feed is None or not self.program.greeting.takes_batches:
+            return
+        time_ms, number = _now_ms(), self.prepare_for_object()
+        calls: list[tuple[str, tuple[bytes, ...]]] = [(self.operations[NEW].name, ())]
+        calls += ((feed.name, (chunk,)) for chunk in chunks)
+        calls.append((self.operations[CLOSE].name, ()))
+        self.program.send_ahead([Request(name, time_ms, given, number) for name, given in calls])
 
     @functools.cached_property
     def stand_in(self) -> Callable[..., object]:
@@ -91,10 +109,7 @@ class RemoteObject:
     def _create(self, constructor: str, *arguments: object) -> None:
         assert constructor in CONSTRUCTORS, "the glue stores only the results of those"
         remote = self._remote
-        is_alive = (remote.program.is_running(other._start) for other in remote.objects.values())
-        remote.program.prepare(_now_ms(), has_objects=any(is_alive))
-        # Numbers are used again, so that a program needs no message about an abandoned object.
-        self._number = next(number for number in itertools.count() if number not in remote.objects)
+        self._number = remote.prepare_for_object()
         self._start = remote.program.starts
         self._exchanges: list[Exchange] = []
         self._crash: ProgramCrash | None = None

@@ -18,6 +18,9 @@ REPLIES: Final = "FUZZFARM_REPLIES"
 """The environment variables with the paths of the two named pipes."""
 FORWARD_ONLY: Final = "forward-only"
 """The word with which a program states that its clock cannot go back."""
+BATCHES: Final = "batches"
+SEPARATOR: Final = b" ; "
+"""The word with which a program takes several requests in one line, and the text between them."""
 ASYNC: Final = "async:"
 """The prefix of the words that name the operations whose calls have to be awaited."""
 MOST_REPLY_BYTES: Final = 96 << 20
@@ -121,6 +124,7 @@ class Greeting(NamedTuple):
     is_forward_only: bool
     awaited: frozenset[str] = frozenset()
     version: int = VERSION
+    takes_batches: bool = False
 
 
 class Request(NamedTuple):
@@ -172,9 +176,11 @@ def greeting_in(line: bytes) -> Greeting:
     if version not in VERSIONS:
         raise MalformedError(f"is of protocol version {version}, and not {' or '.join(VERSIONS)}")
     marked = {word for word in listed if word.startswith(ASYNC)}
-    operations = frozenset(listed) - marked - {FORWARD_ONLY}
+    operations = frozenset(listed) - marked - {FORWARD_ONLY, BATCHES}
     awaited = frozenset(word.removeprefix(ASYNC) for word in marked)
-    return Greeting(language, operations, FORWARD_ONLY in listed, awaited, int(version))
+    return Greeting(
+        language, operations, FORWARD_ONLY in listed, awaited, int(version), BATCHES in listed
+    )
 
 
 def reply_in(line: bytes) -> Reply:

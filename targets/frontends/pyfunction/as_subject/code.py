@@ -178,6 +178,9 @@ class Code:
             "writes an adapter"
         )
 
+    def expect_stream(self, chunks: Sequence[bytes]) -> None:
+        """Announce that a new object is about to get these chunks. Python code needs no notice."""
+
     def release(self, parser: object) -> None:
         """Free an object that has no life cycle. In Python, that happens by itself."""
 

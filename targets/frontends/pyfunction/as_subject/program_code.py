@@ -67,6 +67,10 @@ class ProgramCode(Code):
             return f"See the operations of a {self.interface.name} in {languages.PAGE}"
         return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
 
+    def expect_stream(self, chunks: Sequence[bytes]) -> None:
+        """Send all chunks in one request, which spares a round trip for each."""
+        Remote.of(self.program, self.interface).expect_stream(chunks)
+
     def release(self, parser: object) -> None:
         """Close a parser in the program."""
         if isinstance(parser, RemoteObject):

@@ -175,6 +175,7 @@ class Fed:
 
     def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
         """Read the chunks with a new object."""
+        self.code.expect_stream(chunks)
         parser = _instance(self.code)
         try:
             self._read(parser, chunks, values)
