@@ -19,9 +19,9 @@ from typing import Final
 from fuzzfarm.harness.support.home import DEFAULT
 from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST
-from fuzzfarm.targets.support import git
-from fuzzfarm.targets.support.checkouts import DEPENDENCIES
+from fuzzfarm.targets.support import foreign_folders, git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.foreign_folders import Foreign
 from fuzzfarm.targets.support.project import content_of
 
 FINGERPRINTS: Final = ".fingerprint"
@@ -88,13 +88,12 @@ def _counterpart(folder: pathlib.Path, tree: pathlib.Path, checkout: pathlib.Pat
 
 def _profiles(top: pathlib.Path) -> Iterator[pathlib.Path]:
     """Yield the folders like `target/debug`, wherever a build command has put them."""
-    for name, below, _ in os.walk(top):
-        folder = pathlib.Path(name)
+    for folder, below, _ in foreign_folders.walk(top, Foreign.INSTALLED | Foreign.VENDORED):
         if FINGERPRINTS in below:
             yield folder
         if FINGERPRINTS in below or (folder != top and (folder / ".git").exists()):
             below.clear()
-        below[:] = set(below) - {".git", DEFAULT, *DEPENDENCIES}
+        below[:] = set(below) - {".git", DEFAULT}
         if "target" in below and (folder / "target").is_symlink():
             yield from _profiles(folder / "target")
 

@@ -227,7 +227,7 @@ def test_a_stream_takes_one_round_trip_and_a_crash_in_it_is_blamed_on_its_chunk(
         with mock.patch.object(
             Connection, "exchange", autospec=True, side_effect=Connection.exchange
         ) as exchange:
-            assert read(b":", b"1\r", b"\n") == [[], [], [1]]
+            assert read(b"*", b"0\r", b"\n") == [[], [], [[]]]
             with pytest.raises(InputError):
                 read(b":", b"?", b"!")
         assert (exchange.call_count, program.starts) == (2, 1)
