@@ -79,6 +79,9 @@ def _interface(
 
 def _definitions(interface: Interface, language: str, source: str) -> dict[str, _Definition]:
     """Return the definitions by the names of their operations. JavaScript finds its own."""
+    if language == "rust" and interface.is_object:  # another type may have the same methods
+        blocks = re.findall(rf"(?ms)\bimpl\s+{interface.name.title()}\b.*?(?:^}}|\Z)", source)
+        source = "\n".join(blocks)
     found = {}
     for operation in interface.operations:
         if match := re.search(_pattern(operation, language), source):
@@ -88,18 +91,15 @@ def _definitions(interface: Interface, language: str, source: str) -> dict[str, 
 
 
 def _pattern(operation: Operation, language: str) -> str:
-    is_constructor = operation.method in CONSTRUCTORS
     if language == "c":
         return rf"\b(?P<name>fuzz_{operation.name.replace('.', '_')})\s*\("
     if language == "rust":
-        is_method = bool(operation.owner) and not is_constructor
-        rest = r"[^,)]*\bself\b[^{]*->\s*Reply\b" if is_method else ""
-        return rf"(?:async\s+)?fn\s+(?P<name>{operation.method})\s*\({rest}"
+        return rf"(?:async\s+)?fn\s+(?P<name>{operation.method})\s*\("
     # Go's convention spells setWithTtl as setWithTTL.
     name = operation.method.replace("_", "")
     spelled = f"{name[0]}(?i:{name[1:]})"
     owner = operation.owner.title()
-    if is_constructor or not owner:
+    if operation.method in CONSTRUCTORS or not owner:
         return rf"\bfunc\s+(?P<name>{spelled}{owner})\s*\("
     return rf"\bfunc\s*\([^)]*\b{owner}\s*\)\s*(?P<name>{spelled})\s*\("
 
