@@ -131,3 +131,14 @@ def test_a_failure_in_a_dependency_that_the_glue_calls_is_named_after_that(tmp_p
     report = farm.triage("show", next(iter(farm.crashes))).stdout
     assert f"in {function}" in report
     assert " at node_modules/keel/index.mjs:" in report
+
+
+def test_typescript_runs_through_tsx_whose_pipe_hides_no_wrong_answer(tmp_path):
+    farm = programs.with_registries(programs.empty_project(tmp_path, "javascript"))
+    programs.shell(farm, "npm init --yes && npm install --save-dev --save-exact tsx@4.20.6")
+    source = programs.SQL_IN_JAVASCRIPT.source.replace("(sql)", "(sql: string)", 1)
+    (farm.project / "index.mts").write_text(source.replace("0123456789", ""))
+    replace(programs.add_glue(farm, programs.SQL_IN_JAVASCRIPT), "index.mjs", "index.mts")
+    done = run(farm, "sql:literals", executions=30)
+    assert (done.code, "reveals a number" in done.stdout) == (1, True), done.stdout
+    assert "sandbox" not in done.stdout + done.stderr

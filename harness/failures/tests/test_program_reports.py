@@ -2,8 +2,11 @@
 
 import pytest
 
-from fuzzfarm.harness.failures.fingerprint import fingerprint, title
-from fuzzfarm.harness.failures.program_reports import failure_of_crash
+from fuzzfarm.harness.failures.failure import from_exception
+from fuzzfarm.harness.failures.fingerprint import fingerprint, former, title
+from fuzzfarm.harness.failures.program_reports import failure_of_crash, of_check
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.program.errors import rejection_class
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
 
 SOURCE = """fn scan() {
@@ -85,3 +88,13 @@ def test_a_crash_without_a_stack_is_in_the_program():
         == "unnamed SIGSEGV in the program"
     )
     assert title(hang(""), ()) == "hang in the program"
+
+
+def test_the_id_with_the_former_name_of_a_rejection_stays_an_alias():
+    def failure(kind):
+        violation = Violation(f"due: a valid expression is rejected with {kind}")
+        return of_check(violation, from_exception(violation))
+
+    now = failure(rejection_class("").__name__)
+    assert "InputError" not in title(now, ())
+    assert fingerprint(failure("InputError"), ()) in former(now, ())
