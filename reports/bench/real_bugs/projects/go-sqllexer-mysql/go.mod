@@ -1,0 +1,3 @@
+module github.com/DataDog/go-sqllexer
+
+go 1.25

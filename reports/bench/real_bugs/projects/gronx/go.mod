@@ -1,0 +1,3 @@
+module github.com/adhocore/gronx
+
+go 1.25
