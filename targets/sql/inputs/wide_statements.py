@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.sql.inputs import dialects, places
+from fuzzfarm.targets.sql.inputs import dialects, owed_pairs, places
 from fuzzfarm.targets.sql.inputs.pairs import IF_KNOWN, Pair
 from fuzzfarm.targets.sql.inputs.productions import Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
@@ -18,6 +18,7 @@ VENDORS: Final = (
 EVERYDAY: Final = "everyday"
 _USUAL_OPERANDS: Final = "primary +=" + "\n {column}\n {column}\n {string}\n {integer}" * 3
 """The rule without which most operands of a short statement would be TRUE or CURRENT_DATE."""
+_WITH_LIST: Final = tuple(frame for frame in owed_pairs.FRAMES if re.search(r"{}, ?{}", frame))
 _GAPS: Final = ("\n", "\t", "  ", "\r\n", " /* c */ ", "/**/", " -- c\n", " /* it's */ ")
 _UNCLEAR: Final = re.compile(r"[;\[$]|//|\w'")
 """The signs with which a dialect that lacks them may misread the rest of a statement."""
@@ -34,6 +35,18 @@ def statement(draw: Draw, vendor: str) -> str:
     if draw.chance(0.5):
         return grammar.write(draw, EVERYDAY, budget=draw.choice((8, 12, 20)))
     return grammar.write_rare(draw, budget=draw.choice((2, 6, 12)))
+
+
+def mixed_list(draw: Draw) -> str:
+    """Generate a simple statement with a list that has any operand before a plain value.
+
+    A normalizer often keeps a state along a list, and loses it at an item that it does not know.
+    """
+    frame = draw.choice(_WITH_LIST)
+    items = [draw.choice(("'x'", "1")) for _ in range(frame.count("{}"))]
+    grammar = grammar_of(draw.choice(VENDORS))
+    items[0] = grammar.write(draw, draw.choice(("primary", "literal")), budget=2)
+    return frame.format(*items)
 
 
 def script(draw: Draw) -> str:

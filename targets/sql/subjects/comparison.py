@@ -40,7 +40,8 @@ def _examples(_subject: Implementation) -> Iterator[bytes]:
 
 
 def _draw(_subject: Implementation, rng: random.Random) -> bytes:
-    return _input(_VALID, wide_statements.script(drawing.from_random(rng)))
+    generate = wide_statements.mixed_list if rng.random() < 0.2 else wide_statements.script
+    return _input(_VALID, generate(drawing.from_random(rng)))
 
 
 def _mutate(_subject: Implementation, data: bytes, words: Words, rng: random.Random) -> bytes:

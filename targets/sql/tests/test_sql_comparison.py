@@ -57,6 +57,10 @@ def leaks_after_then_too(sql):
     return _keeping(sql, ("WHEN", "THEN"))
 
 
+def leaks_after_a_null(sql):
+    return _keeping(sql, ("VALUES (NULL,", "IN (NULL,"))
+
+
 def leaks_dollar_quotes(sql):
     return _keeping(sql, kind="dollar")
 
@@ -136,6 +140,7 @@ def test_each_pair_changes_one_value_and_its_simpler_ones_do_too():
     ("before", "after", "shown"),
     [
         (leaks_after_when, leaks_after_then_too, "THEN 'secret'"),
+        (correct, leaks_after_a_null, "(NULL,"),
         (correct, leaks_dollar_quotes, "WHERE b = $$secret"),
         (correct, merges_brackets, "FROM ["),
         (folds, folds_short_lists, "IN ("),
