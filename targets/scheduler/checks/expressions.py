@@ -49,6 +49,8 @@ class WrongTime(NamedTuple):
     right: Sequence[datetime.datetime] = ()
     """The answers of all dialects, unless there are too many."""
     lacks_zone: bool = False
+    example: datetime.datetime | None = None
+    """The answer of one dialect."""
 
 
 def check(data: bytes, parts: OwnParts) -> None:
@@ -233,6 +235,7 @@ def _wrong_time(
     after = moment_of(probe.start_s, probe.zone)
     coming = [*itertools.islice(_right_times(probe, meanings), _MOST_LISTED + 1)]
     right = [moment for moment in coming if _is_right(after, moment, meanings)]
+    example = right[0] if right else None
     if len(coming) > _MOST_LISTED:
         right = []
     summary = "due: the next time is wrong"
@@ -244,7 +247,7 @@ def _wrong_time(
         f"{probe.expression!r} after {text_of(probe.start_s, probe.zone)}",
         expected=listed or "a later time that is the next match in some dialect",
         actual=answer and text_of(answer.timestamp(), probe.zone),
-        facts=WrongTime(answer, right),
+        facts=WrongTime(answer, right, example=example),
     )
     return blamed(state.parts, _suspected(probe, state.parts.features), violation)
 

@@ -78,7 +78,10 @@ class NextTimeWriter:
         relation = f"== {listed}" if len(answers) == 1 else f"in ({listed})"
         expected = " or ".join(text_of(moment.timestamp(), zone) for moment in times)
         if isinstance(facts, WrongTime) and not facts.right:
-            expected = "the next match in some dialect"
+            is_past = facts.actual is not None and facts.actual.timestamp() <= after_s
+            expected = "a later time" if is_past else "the next match in some dialect"
+            if facts.example is not None:
+                expected += f", such as {text_of(facts.example.timestamp(), zone)}"
             relation = f"!= {listed}" if listed else "is not None"
         return Ending(expected, last, [f"answer = {result}", f"assert answer {relation}"])
 

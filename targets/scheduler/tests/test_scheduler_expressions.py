@@ -24,6 +24,7 @@ from fuzzfarm.targets.scheduler.tests import samples, wide_samples
 from fuzzfarm.targets.scheduler.tests.test_scheduler_timers import CORRECT
 from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import attempts, drawing, notes, same_failure
+from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.token_mutations import Words
 
@@ -53,6 +54,16 @@ def error_of(data, code, *declarations):
 
 def key_of(error):
     return getattr(error, "oracle", type(error).__name__)
+
+
+def failed_case(claim, code):
+    subject = subject_of(code, *claim.declarations)
+    notes.record_with(lambda _line: None)
+    try:
+        error = error_of(claim.data, code, *claim.declarations)
+    finally:
+        notes.record_with(None)
+    return FailedCase(claim.check, claim.data, subject, error, attempt=attempts.latest())
 
 
 def regressions(base, code):
@@ -124,6 +135,13 @@ def test_a_claim_shows_a_regression(base, code, key):
     assert key_of(error).startswith(key)
 
 
+def test_a_time_in_the_past_is_answered_with_a_right_one():
+    repeated_hour_s = datetime.datetime(2022, 10, 30, 1, tzinfo=datetime.UTC).timestamp()
+    data = Probe("* * * * *", "Europe/Berlin", repeated_hour_s, only="advances").encode()
+    failed = failed_case(Claim("expressions", data, ("zones = true",)), wide_samples.forgets_fold)
+    assert EXPLAINER.explain(failed).expected == "a later time, such as 2022-10-30 02:01:00+01:00"
+
+
 @pytest.mark.parametrize("other", [wide_samples.both_days, samples.ignores_open_steps])
 def test_a_change_of_dialect_breaks_no_claim(other):
     assert not [*regressions(samples.naive, other), *regressions(other, samples.naive)]
@@ -142,13 +160,7 @@ def test_a_change_of_dialect_breaks_no_claim(other):
 )
 def test_the_test_of_a_finding_fails_until_the_bug_is_fixed(code, fixed, monkeypatch):
     claim, _ = next(regressions(fixed, code))
-    subject = subject_of(code, *claim.declarations)
-    notes.record_with(lambda _line: None)
-    try:
-        error = error_of(claim.data, code, *claim.declarations)
-    finally:
-        notes.record_with(None)
-    failed = FailedCase(claim.check, claim.data, subject, error, attempt=attempts.latest())
+    failed = failed_case(claim, code)
     script = EXPLAINER.explain(failed).script
     assert stages.assessed(EXPLAINER, failed) is not None
     body = "\n".join(script.test).replace("\n", "\n    ")
