@@ -67,6 +67,14 @@ def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
     assert (done.code, "overflow in check_order" in done.stdout) == (1, True), done.stdout
 
 
+def test_the_gate_shows_a_changed_answer_in_the_language_of_the_program(farm):
+    commit(farm)
+    replace(farm.project / "keel.c", "'?'", "'_'")
+    done = gate(farm)
+    changed = r'fuzz_normalize\(FUZZ_DATA\(".*"\)\): returns ".*_.*", and before: returns ".*\?.*"'
+    assert (done.code, bool(re.search(changed, done.stdout))) == (0, True), done.stdout
+
+
 def test_the_gate_does_not_wait_for_each_repeat_of_a_hang(farm):
     replace(farm.project / "pyproject.toml", "command =", "call-seconds = 0.3\ncommand =")
     commit(farm)

@@ -101,7 +101,8 @@ def one_line(example: DiffExample) -> str:
 
 def calls_in(code: Sequence[str]) -> str:
     """Return some lines as one, without the imports and the set-up of a folder."""
-    lines = (line.strip() for line in code if not line.startswith((*_IMPORTS, *_FOLDER_SETUP)))
+    own = (line for line in code if not line.startswith((*_IMPORTS, *_FOLDER_SETUP)))
+    lines = (line.strip().removesuffix(";") for line in own)
     return "; ".join(_WITHOUT_ROOT.sub(r"\1", line) for line in lines)
 
 

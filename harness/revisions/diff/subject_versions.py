@@ -12,15 +12,17 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.crashes import subject_identity
+from fuzzfarm.harness.events.records import DiffExample
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions import revision_builds
+from fuzzfarm.harness.revisions.diff import examples
 from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
 from fuzzfarm.harness.revisions.diff.subject_search import Search
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, source_of
+from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, Written, source_of
 from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
@@ -29,9 +31,8 @@ from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts
 from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.program import sessions
 
-Written = tuple[str, bool]
-"""The reply to `Operation.WRITTEN`."""
 MOST_REPEATED: Final = 300
 """The number of fixed inputs that differ which are repeated in new processes."""
 MOST_REDUCED: Final = 12
@@ -50,6 +51,13 @@ class ChangedCall(NamedTuple):
     points: Sequence[int]
     """The indexes of the changed statements that its input executes."""
     source: str
+    in_language: DiffExample | None = None
+    """The call in the language of the user's program."""
+
+    @property
+    def example(self) -> DiffExample:
+        """The form in which the call is shown."""
+        return self.in_language or examples.of_code(self.code, self.found)
 
 
 def on_commit(job: Job, change: Changes) -> Job:
@@ -133,7 +141,9 @@ def changed_calls(search: Search, regressions: Regressions | None = None) -> lis
     for key in (key for key in keys if key in base and key in now):
         if first := _first_difference(_stable(*base[key]), _stable(*now[key])):
             points = search.answers[key][1].points
-            found.append(ChangedCall(*first, well_formed.get(key, False), points, source_of(key)))
+            is_valid = well_formed.get(key, False)
+            in_language = _in_language(base[key], now[key])
+            found.append(ChangedCall(*first, is_valid, points, source_of(key), in_language))
     return found
 
 
@@ -149,7 +159,7 @@ def _written_twice(
     first = _replies(version, Operation.WRITTEN, keys)
     version.close()
     second = _replies(version, Operation.WRITTEN, [*first])
-    return {key: (first[key], again) for key, again in second.items()}
+    return {key: (Written(*first[key]), Written(*again)) for key, again in second.items()}
 
 
 def _reduced(search: Search, keys: Sequence[str]) -> list[str]:
@@ -190,10 +200,9 @@ def _smallest(search: Search, key: str, end: float) -> str:
 
 
 def _calls_of(written: Written) -> Iterator[WrittenCall]:
-    calls, hangs = written
-    for code, data, outcome in marshal.loads(bytes.fromhex(calls)):
+    for code, data, outcome in marshal.loads(bytes.fromhex(written.calls)):
         yield WrittenCall(code, data, ProgramOutcome(*outcome))
-    if hangs:  # a call is recorded when it ends, so only the other version knows this one
+    if written.hangs:  # a call is recorded when it ends, so only the other version knows this one
         yield WrittenCall((), "", ProgramOutcome(outcomes.STOPPED, cpu_s=HANG_S))
 
 
@@ -201,6 +210,21 @@ def _stable(first: Written, second: Written) -> Iterator[WrittenCall]:
     """Yield the calls of one version without the parts that vary, such as times."""
     for call, again in zip(_calls_of(first), _calls_of(second), strict=False):
         yield call._replace(outcome=call.outcome.shared_with(again.outcome))
+
+
+def _in_language(base: Sequence[Written], now: Sequence[Written]) -> DiffExample | None:
+    """Return the first call to a program whose reply has changed, given two runs of each."""
+    # A new process may also make sample calls, so their positions are no guide.
+    runs = [{tuple(code): text for code, text in run.of_program} for run in (*base, *now)]
+    for code in runs[0]:
+        before, before_again, after, after_again = (run.get(code, "") for run in runs)
+        is_stable = (before, after) == (before_again, after_again)
+        is_reworded = all(text.startswith(sessions.REJECTS) for text in (before, after))
+        if is_stable and before != after and not is_reworded:
+            if not before or not after:  # a call that crashes has no reply
+                return None
+            return DiffExample(code=code, before=before, after=after, test_before=(), test_after=())
+    return None
 
 
 def _first_difference(

@@ -179,7 +179,7 @@ def differences(
         is_accepted = all(
             intentions.is_accepted(accepted, (direction, message), digest) for digest in digests
         )
-        shown = [examples.of_code(call.code, call.found) for call in _distinct(calls)]
+        shown = [call.example for call in _distinct(calls)]
         if jobs[0].selected.program is not None or any(map(_is_machine, jobs)):
             shown = [*map(examples.without_tests, shown)]
         yield DifferenceFound(
@@ -201,7 +201,7 @@ def _distinct(calls: Sequence[ChangedCall]) -> list[ChangedCall]:
     """Return the first calls that are more than an earlier one with further or other parts."""
     found: list[tuple[list[str], ChangedCall]] = []
     for call in calls:
-        line = examples.one_line(examples.of_code(call.code, call.found))
+        line = examples.one_line(call.example)
         shape = _PART.findall(_ANY_VALUE.sub("0", line))
         if not any(_is_subsequence(earlier, shape) for earlier, _ in found):
             found.append((shape, call))

@@ -35,6 +35,7 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
     Operation,
     Setup,
     Verdict,
+    Written,
     data_of,
     key_of,
     source_of,
@@ -53,6 +54,7 @@ from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.program import outcomes
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.token_mutations import Words
@@ -188,11 +190,13 @@ class _Version:
         """Send an input, and return its outcome."""
         return self._sent(key)[0]
 
-    def written(self, key: str) -> tuple[str, bool]:
-        """Return the marshalled `WrittenCall`s of an input in hexadecimal, and whether it hangs."""
-        answer, written = self._sent(key)
+    def written(self, key: str) -> Written:
+        """Send an input, and return its calls."""
+        with outcomes.recording() as exchanges:
+            answer, written = self._sent(key)
+        of_program = transcripts.of_program(self._code, exchanges if written else ())
         plain = [([*code], data, tuple(outcome)) for code, data, outcome in written]
-        return marshal.dumps(plain, _PLAIN_MARSHAL).hex(), answer.hangs
+        return Written(marshal.dumps(plain, _PLAIN_MARSHAL).hex(), answer.hangs, [*of_program])
 
     def claims(self, key: str) -> list[str]:
         """Return the claims of an input, each as the key of an input for its check."""

@@ -27,8 +27,6 @@ MOST_STEPS: Final = 60
 """The number of statements beyond which a session is no short form."""
 MOST_RESTARTS: Final = 60
 """The number of runs in which the calls before a crash are reduced."""
-SITE: Final = "/tmp/site"
-"""The name that a finding gives to the scratch folder of its calls."""
 
 
 def stages(
@@ -120,7 +118,9 @@ class _Writer:
     ) -> Demonstration:
         steps = [*(Step(sessions.COMMENT + line) for line in files), *self._steps(made)]
         if folder:
-            steps = [Step(*(text.replace(folder, SITE) for text in step)) for step in steps]
+            steps = [
+                Step(*(text.replace(folder, sessions.SITE) for text in step)) for step in steps
+            ]
         last = made[-1].reply if made else None
         is_rejection = last is not None and last.status is Status.REJECT
         found = dataclasses.replace(found, is_rejection=is_rejection)

@@ -69,6 +69,16 @@ class Answer(NamedTuple):
     """Whether it has run a line of the subject for the first time."""
 
 
+class Written(NamedTuple):
+    """The calls of one input, in the forms that are compared and shown."""
+
+    calls: str
+    """The marshalled `WrittenCall`s, in hexadecimal."""
+    hangs: bool
+    of_program: Sequence[tuple[Sequence[str], str]]
+    """The statements and the outcome of each call to a program, in its own language."""
+
+
 class Verdict(NamedTuple):
     """The outcome of one claim in one version."""
 

@@ -18,9 +18,12 @@ from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.values import parts
 
 COMMENT: Final = "// "
+REJECTS: Final = "rejects it with"
 MOST_OUTCOME: Final = 400
 """The number of characters after which a result is cut."""
 MOST_DEPTH: Final = 20
+SITE: Final = "/tmp/site"
+"""The name that is shown for the scratch folder of some calls."""
 _PYTHON: Final = re.compile(
     r"""(?:\bb)?(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\b(?:True|False|None)\b"""
 )
@@ -111,7 +114,7 @@ def _outcome(language: Language, operation: Operation, reply: Reply | None) -> s
             break
     if operation.returns_time and type(reply.value) is int:
         text += f", which is {_date(reply.value)}"
-    verb = "returns" if reply.status is Status.OK else "rejects it with"
+    verb = "returns" if reply.status is Status.OK else REJECTS
     return f"{COMMENT}{verb} {text}"
 
 

@@ -1,4 +1,4 @@
-"""Writes recorded calls as Python, with outcomes that another process can compare."""
+"""Writes recorded calls as source code, with outcomes that another process can compare."""
 
 from __future__ import annotations
 
@@ -20,6 +20,9 @@ from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapsh
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.toolkit.calls import Call, Ending
+from fuzzfarm.targets.toolkit.program import sessions
+from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS
+from fuzzfarm.targets.toolkit.program.outcomes import Exchange
 
 MOST_LENGTH: Final = 4096
 """The length of the longest argument that is written."""
@@ -102,6 +105,28 @@ def of_steps(code: Code, steps: Sequence[Step]) -> Iterator[WrittenCall]:
         if ending is not None:
             outcome = _outcome(code, Call("", (), {}, ending=ending, value=value), "")
             yield WrittenCall(lines[:number], line, outcome)
+
+
+def of_program(code: Code, made: Sequence[Exchange]) -> Iterator[tuple[list[str], str]]:
+    """Yield each call to a program in its language, after those on its object, and its outcome.
+
+    Code with a state and a clock has none, because its target writes shorter histories.
+    """
+    if not isinstance(code, ProgramCode) or (code.interface.is_object and code.interface.has_clock):
+        return
+    history: list[Exchange] = []
+    for exchange in made:
+        operation = code.interface.operation(exchange.request.operation)
+        if not operation.owner or operation.method in CONSTRUCTORS:
+            history = []
+        history.append(exchange)
+        found = sessions.steps(
+            code.language, code.interface, history, code.program.greeting.awaited
+        )
+        texts = [*(step.code for step in found), found[-1].outcome.removeprefix(sessions.COMMENT)]
+        for root in filter(_is_site, exchange.request.arguments[:1]):
+            texts = [text.replace(os.path.split(str(root))[0], sessions.SITE) for text in texts]
+        yield texts[:-1], texts[-1]
 
 
 def _is_plain_iteration(call: Call) -> bool:
