@@ -7,9 +7,10 @@ import json
 import os
 import pathlib
 import shlex
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.revisions.dependencies import node_locks
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import content_of
@@ -21,7 +22,6 @@ from fuzzfarm.targets.toolkit.program.operations import Interface
 FOLDER: Final = "fuzz"
 _BINARIES: Final = "bin"
 _C_FLAGS: Final = "-g -O1 -fsanitize=address,undefined -fno-omit-frame-pointer -fno-inline -I."
-_MANAGERS: Final = {"pnpm-lock.yaml": "pnpm", "yarn.lock": "yarn"}
 _CRATE: Final = """[package]
 name = "{name}"
 version = "0.0.0"
@@ -190,17 +190,66 @@ def _javascript(request: _Request) -> Glue:
     inside = [each for each in folders if each.is_relative_to(request.project)]
     root = next((each for each in inside if (each / "package.json").is_file()), request.here)
     package = _package_in(root / "package.json")
-    entry: dict[str, object] = {"command": ["node", request.relative(calls)]}
-    scripts = package.get("scripts") or {}
-    if script := next((name for name in ("build", "compile") if name in scripts), None):
-        locks = (lock for each in inside for lock in _MANAGERS if (each / lock).is_file())
-        manager = _MANAGERS.get(next(locks, ""), "npm")
-        entry["build"] = request.inside(root, f"{manager} run {script}")
-    elif any("tsx" in (package.get(key) or {}) for key in ("dependencies", "devDependencies")):
-        entry["command"] = ["node", "--import", "tsx", request.relative(calls)]
     entry_point = os.path.relpath(root / _entry_point(package), folder)
+    build = _node_build(request, root)
+    command = ["node"]
+    has_tsx = any("tsx" in node_locks.dependencies(each) for each in inside)
+    if has_tsx and (not _build_script(root) or entry_point.endswith("ts")):
+        command = _with_tsx(request, root, inside)
+    entry: dict[str, object] = {"command": [*command, request.relative(calls)]}
+    if build:
+        entry["build"] = build
     files = {calls: request.calls(entry_point=entry_point)}
-    return Glue(folder, files, entry, [folder / "node_modules"])
+    return Glue(folder, files, entry, [folder / node_locks.MODULES])
+
+
+def _node_build(request: _Request, package: pathlib.Path) -> str:
+    """Return the command that builds a package after those of its workspace that it uses, or ""."""
+    workspace = node_locks.root_of(package, request.project)
+    folders = [package]
+    # The script at the top of a workspace builds its members.
+    if package != workspace or not _build_script(package):
+        folders = [*_in_build_order(package, workspace, {package})]
+    commands = [
+        request.inside(folder, f"{node_locks.manager_of(workspace)} run {script}")
+        for folder in folders
+        if (script := _build_script(folder))
+    ]
+    return " && ".join(f"({each})" if len(commands) > 1 else each for each in commands)
+
+
+def _in_build_order(
+    package: pathlib.Path, workspace: pathlib.Path, seen: set[pathlib.Path]
+) -> Iterator[pathlib.Path]:
+    """Yield the folders of the workspace's packages that a package can use, and then its own."""
+    links = node_locks.packages_in(package / node_locks.MODULES)
+    links += (workspace / node_locks.MODULES / name for name in node_locks.dependencies(package))
+    for folder in (link.resolve() for link in links):
+        is_member = folder.is_relative_to(workspace) and node_locks.MODULES not in folder.parts
+        if is_member and folder not in seen:
+            seen.add(folder)
+            yield from _in_build_order(folder, workspace, seen)
+    yield package
+
+
+def _build_script(package: pathlib.Path) -> str:
+    scripts = _package_in(package / node_locks.MANIFEST).get("scripts") or {}
+    return next((name for name in ("build", "compile") if name in scripts), "")
+
+
+def _with_tsx(
+    request: _Request, package: pathlib.Path, folders: Sequence[pathlib.Path]
+) -> list[str]:
+    """Return the command for Node.js with tsx, which may be installed in one of some folders."""
+    command = ["node", "--import", "tsx"]
+    # Both Node.js and tsx would look for their files in the folder of the settings.
+    places = (folder / node_locks.MODULES / "tsx" for folder in folders)
+    tsx = next(filter(pathlib.Path.exists, places), package / node_locks.MODULES / "tsx")
+    if tsx.parent.parent != request.project:
+        command = ["node", f"--import=./{request.relative(tsx / 'dist/loader.mjs')}"]
+    if package != request.project and (package / "tsconfig.json").is_file():
+        return ["env", f"TSX_TSCONFIG_PATH={request.relative(package / 'tsconfig.json')}", *command]
+    return command
 
 
 def _package_in(file: pathlib.Path) -> dict[str, Any]:

@@ -58,10 +58,10 @@ def _of_error(error: ErrorReport, glue: tuple[str, ...]) -> Failure:
     if error.origin is Origin.PENDING:
         return report.failure(report.PROGRAM, "unsettled promise", "the call never ends", ())
     kind = errors.name_of(error) or "error"
-    if not error.stack:
+    calls = stack_traces.node_calls(error.stack)
+    if all(call.is_runtime for call in calls):
         about = report.leading_words(error.message, 2)
         return report.failure(report.PROGRAM, kind, error.message, (), about)
-    calls = stack_traces.node_calls(error.stack)
     trace = Trace(stack_traces.NODE, kind, error.message.partition("\n")[0], calls, "")
     return traces.failure_of(_without_glue_calls(trace, glue))
 

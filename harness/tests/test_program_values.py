@@ -111,9 +111,21 @@ def test_a_finding_names_the_class_of_the_error_that_rejects_a_valid_input(tmp_p
     assert (done.code, "is rejected with NoRanges" in done.stdout) == (1, True), done.stdout
 
 
-def test_an_error_in_a_timer_belongs_to_the_call_that_has_started_it(tmp_path):
-    farm = programs.project_of(tmp_path, programs.SQL_IN_JAVASCRIPT)
-    replace(farm.project / "index.mjs", "// further calls", "setTimeout(check_order, 300, sql);")
+@pytest.mark.parametrize(
+    ("library", "statement"),
+    [
+        (programs.SQL_IN_JAVASCRIPT, "setTimeout(check_order, 300, sql);"),
+        (programs.SQL_IN_GO, "go func() { _ = strings.Repeat(sql, 20000); check_order(sql) }()"),
+        (
+            programs.SQL_IN_RUST,
+            "let text = sql.to_string(); std::thread::spawn(move || check_order(&text));",
+        ),
+    ],
+    ids=["timer", "goroutine", "thread"],
+)
+def test_a_late_error_belongs_to_the_call_that_has_started_it(tmp_path, library, statement):
+    farm = programs.project_of(tmp_path, library)
+    replace(farm.project / library.file, "// further calls", statement)
     done = run(farm, "sql:total", executions=200)
     (record,) = farm.crashes.values()
     assert (record["state"], "check_order" in done.stdout) == ("confirmed", True), done.stdout

@@ -1,5 +1,6 @@
 """The verdicts on a program follow its source: builds, the gate, bisecting, and its mistakes."""
 
+import pathlib
 import re
 import sys
 
@@ -91,6 +92,22 @@ def test_the_gate_takes_the_contract_from_the_program_of_the_base(farm):
     done = gate(farm)
     assert done.code == 1
     assert "rejects valid input that it used to accept" in done.stdout
+
+
+def test_the_gate_quotes_the_error_of_the_bases_build(farm):
+    replace(farm.project / "keel.c", "size_t end = 0;", "size_t end = ;")
+    commit(farm)
+    replace(farm.project / "keel.c", "size_t end = ;", "size_t end = 0;")
+    done = gate(farm)
+    assert (done.code, "error: expected expression" in done.stdout) == (0, True), done.stdout
+    log = pathlib.Path(re.search(r"see its log (\S+)", done.stdout)[1])
+    assert "expected expression" in log.read_text()
+
+
+def test_the_doctor_names_a_build_tool_that_is_missing(farm):
+    replace(farm.project / "pyproject.toml", "&& cc ", "&& clang-999 ")
+    done = farm.fuzz("doctor")
+    assert (done.code, "clang-999" in done.stdout) == (3, True), done.stdout
 
 
 def test_the_change_that_adds_the_glue_does_not_fail_for_an_old_bug(tmp_path):

@@ -51,8 +51,9 @@ def steps(programs: Sequence[ProgramSettings], root: pathlib.Path) -> list[Step]
 def tools(programs: Sequence[ProgramSettings]) -> Iterator[str]:
     """Yield the interpreters and toolchains that a runner needs, as far as they are known."""
     for program in programs:
-        if "/" not in program.command[0]:
-            yield program.command[0]
+        first = next((word for word in program.command if word != "env" and "=" not in word), "/")
+        if "/" not in first:
+            yield first
         yield from (name for pattern, name in _TOOLCHAINS if pattern.search(program.build))
 
 
@@ -66,7 +67,8 @@ def advice(programs: Sequence[ProgramSettings], root: pathlib.Path) -> Iterator[
 
 def _node_package(program: ProgramSettings, root: pathlib.Path) -> pathlib.Path | None:
     """Return the folder in which to install a Node program's packages, unless its build does."""
-    if not _NODE.search(f"{program.command[0]} {program.build}") or _INSTALLS.search(program.build):
+    uses_node = _NODE.search(" ".join((*program.command, program.build)))
+    if not uses_node or _INSTALLS.search(program.build):
         return None
     file = pathlib.Path(program.project, program.file).resolve()
     folders = [

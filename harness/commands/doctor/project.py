@@ -86,6 +86,7 @@ def of_project(registry: Registry) -> tuple[list[Prerequisite], set[str]]:
     for kind, texts in groups.items():
         jobs = _selected(texts, registry, found)
         found += _of_jobs(kind, jobs)
+        found += toolchains.of_build_commands(jobs)
         used |= _packages_of(jobs)
         native += [job for job in jobs if front_ends.named(job.found.name).is_compiled]
     if _HEADINGS[PartKind.PACKAGE] not in groups:
@@ -289,6 +290,7 @@ def _of_servers(registry: Registry, used: set[str]) -> list[Prerequisite]:
             selection = f"{entry.target}@{entry.name}"
             with _reporting(selection, found):
                 jobs = select([selection], registry, suites=True)
+                found += toolchains.of_build_commands(jobs)
                 requirements.require(jobs, everything=False)
                 used |= _packages_of(jobs)
     return found

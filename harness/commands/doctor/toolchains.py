@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.native import symbolizer
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import deadlines
@@ -21,6 +22,9 @@ from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 VERSION_TIMEOUT_S: Final = deadlines.scaled(60.0)
 _OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|docker|afl-)")
 """The signs of a build command that does not use the `clang` on PATH."""
+_BUILD_TOOL: Final = re.compile(
+    r"(?:^|[;&(\n])\s*(c?make|ninja|meson|bazel|cargo|go|p?npm|yarn|zig|cc|clang(?:\+\+)?-\d+)(?!\S)"
+)
 
 
 def of_toolchains() -> list[Prerequisite]:
@@ -35,7 +39,6 @@ def needed_by(jobs: Sequence[Selected]) -> Iterator[Prerequisite]:
         compilers = " ".join(os.environ.get(name, "") for name in ("CC", "CXX"))
         uses_clang = not all(_OTHER_COMPILER.search(f"{it} {compilers}") for it in commands)
         yield dataclasses.replace(_clang(), required=uses_clang)
-        yield from _build_tools(commands)
     if any(front_ends.named(it.found.name).needs_symbolizer for it in jobs):
         yield _symbolizer()
     by_compiler = {"cargo": _for_cargo, "go": _for_go}
@@ -54,12 +57,12 @@ def _for_go() -> Iterator[Prerequisite]:
     yield dataclasses.replace(_go(), required=True)
 
 
-def _build_tools(commands: Sequence[str]) -> Iterator[Prerequisite]:
-    """Report the well-known build tools that the commands start, and that are not on PATH."""
-    tools = r"(?:^|[;&\n])\s*(make|cmake|ninja|meson|bazel|cargo|zig|clang(?:\+\+)?-\d+)(?!\S)"
-    for name in dict.fromkeys(it for command in commands for it in re.findall(tools, command)):
+def of_build_commands(jobs: Sequence[Selected]) -> Iterator[Prerequisite]:
+    """Report the well-known tools that the builds of these jobs start, and that are not on PATH."""
+    commands = "\n".join(build.command for build in map(builder.own_build, jobs) if build)
+    for name in dict.fromkeys(_BUILD_TOOL.findall(commands)):
         if not shutil.which(name):
-            detail = "not found; a command in [[tool.fuzzfarm.builds]] starts it"
+            detail = "not found; a build command in pyproject.toml starts it"
             yield Prerequisite(
                 name, "missing", detail, "install it, or add it to PATH", required=True
             )

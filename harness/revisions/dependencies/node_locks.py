@@ -60,6 +60,12 @@ def lock_in(folder: pathlib.Path) -> pathlib.Path | None:
     return None
 
 
+def manager_of(root: pathlib.Path) -> str:
+    """Return the package manager of a project, which even an ignored lock file shows."""
+    locks = (name for name in INSTALLERS if (root / name).is_file())
+    return INSTALLERS[next(locks, "package-lock.json")][0]
+
+
 def root_of(folder: pathlib.Path, top: pathlib.Path) -> pathlib.Path:
     """Return the folder in which the package manager installs a folder's packages."""
     if lock_in(folder) is None:

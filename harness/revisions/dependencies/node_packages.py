@@ -122,7 +122,7 @@ def _install(revision: Revision, root: pathlib.Path, members: Sequence[pathlib.P
     if lock := node_locks.lock_in(root):
         revision.run(node_locks.INSTALLERS[lock.name], lock)
     else:
-        revision.run((_manager(revision.today(root)), "install"), root / MANIFEST)
+        revision.run((node_locks.manager_of(revision.today(root)), "install"), root / MANIFEST)
     if (root / _PLUG_AND_PLAY).exists():  # it refers to Yarn's own cache
         return
     # Another command may have been faster, and a full disk only costs time later.
@@ -147,12 +147,6 @@ def _copy(folders: Sequence[pathlib.Path], source: pathlib.Path, target: pathlib
     for folder in folders:
         if (source / folder).is_dir():
             checkouts.copy_packages(source / folder, source, target / folder, target)
-
-
-def _manager(root: pathlib.Path) -> str:
-    """Return the package manager of a project, which even an ignored lock file shows."""
-    locks = (name for name in node_locks.INSTALLERS if (root / name).is_file())
-    return node_locks.INSTALLERS[next(locks, "package-lock.json")][0]
 
 
 def _workspace_packages(
@@ -180,7 +174,8 @@ def _build(revision: Revision, names: Sequence[str], waiting: dict[str, pathlib.
         if any(_has(today, entry) and not _has(folder, entry) for entry in entries):
             own = manifest.get("scripts") or ()
             if scripts := [script for script in ("build", "prepare") if script in own]:
-                manager = _manager(revision.today(node_locks.root_of(folder, revision.checkout)))
+                root = node_locks.root_of(folder, revision.checkout)
+                manager = node_locks.manager_of(revision.today(root))
                 revision.run((manager, "run", scripts[0]), folder / MANIFEST)
 
 

@@ -30,6 +30,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutco
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts
+from fuzzfarm.targets.toolkit.binaries import builds
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.program import sessions
 
@@ -97,7 +98,10 @@ def _with_program_of(job: Job, name: str, checkout: Checkout) -> Job:
     packages = revision_builds.packages_of(selected)
     builder = Builder(Home(job.home), selected.name, today, packages, base=checkout.changes.commit)
     with builder.entered(folder, checkout.scratch):
-        built = builder.prepared(selected, folder, checkout.scratch)
+        try:
+            built = builder.prepared(selected, folder, checkout.scratch)
+        except builds.BuildError as error:  # its log would vanish with the checkout
+            raise type(error)(builder.reason(error, folder, "base")) from error
     return dataclasses.replace(on_base, selected=built)
 
 

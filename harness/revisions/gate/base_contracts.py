@@ -21,7 +21,6 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import Results, not_tested
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.revisions.changed_code import ChangedCode, statements
-from fuzzfarm.harness.revisions.dependencies.revision import DependencyError
 from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
@@ -39,6 +38,7 @@ from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 from fuzzfarm.targets.toolkit.contracts import Contract
 
 LEAST_SCALE: Final = 0.25
@@ -137,7 +137,7 @@ class _Comparison:
                     )
                     stack.callback(base.close)
                     self._learn_from(subjects.survey_of(base))
-                except DependencyError as error:
+                except BuildError as error:
                     self._why_no_base = f"the base cannot be run: {error}"
                 except FarmError:  # `gaps` reports that the base has no answer
                     pass

@@ -43,6 +43,10 @@ _TYPING: Final = frozenset(
 _PHRASE: Final = re.compile(r"(?!use strict)[A-Za-z]{2,}(?: [A-Za-z]{2,})+")
 _TYPE_EXPORT: Final = re.compile(r"\bexport\s+(?:type|interface|declare)\b")
 _VALUE: Final = re.compile(r"\b(?:export|function|class|const|let|var|enum)\b")
+_COMMONJS: Final = re.compile(
+    r'(?m)^(?:"use strict"|Object\.defineProperty\(exports, "__esModule".*|exports\.(\w+) = \1);'
+)
+"""The lines that a compiler adds to each CommonJS module, which outweigh a short source."""
 _MAP_COMMENT: Final = re.compile(r"^//[#@] sourceMappingURL=(\S+)\s*\Z", re.MULTILINE)
 
 _Runs = set[tuple[str, ...]]
@@ -142,7 +146,8 @@ class Script:
         may_be_output = is_ignored or source.path.suffix not in OUTPUTS
         if may_be_output and source.path.stem == self.path.stem:
             # Most of a source may be types, and most of a script may be the compiler's helpers.
-            overlap = max(_share(runs, self.code.runs), _share(self.code.runs, runs))
+            own = Code(_COMMONJS.sub("", self._text)).runs
+            overlap = max(_share(runs, own), _share(own, runs))
             return overlap >= _SIMILAR or self._bundles(source.old) or self._bundles(source.new)
         return is_ignored and (self._bundles(source.old) or self._bundles(source.new))
 

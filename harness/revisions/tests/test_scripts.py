@@ -83,6 +83,16 @@ def test_types_and_comments_need_no_new_output(pair):
     assert judged(*pair(script, new, old=old, **source_map)) == [UNKNOWN] * 3
 
 
+def test_a_short_commonjs_module_is_made_from_its_source(pair):
+    old = 'export function inside(parts: string[]): boolean { return !parts.includes(".."); }'
+    script = """"use strict";
+Object.defineProperty(exports, "__esModule", { value: true });
+exports.inside = inside;
+function inside(parts) { return !parts.includes(".."); }
+"""
+    assert judged(*pair(script, old.replace("!", ""), old=old))[1:] == [STALE, STALE]
+
+
 def test_a_minified_bundle_is_recognized_by_its_messages(pair):
     assert judged(*pair(MINIFIED, UNCHECKED, "bundle.js"))[1] is STALE
 
