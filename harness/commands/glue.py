@@ -50,6 +50,7 @@ class Glue:
     entry: Mapping[str, object]
     ignored: Sequence[pathlib.Path]
     """The generated and the built files, which Git must not have."""
+    advice: str = ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -148,7 +149,10 @@ def _rust(request: _Request) -> Glue:
     }
     for_cargo = (own / cargo_files.LOCK, own / cargo_files.CONFIGURATION)
     ignored = [folder / _BINARIES, *layout.generated(calls).values(), *for_cargo]
-    return Glue(folder, files, entry, ignored)
+    advice = ""
+    if "lib" not in content_of(manifest) and not (crate / "src/lib.rs").exists():
+        advice = "the glue can call only a library: declare your modules as `pub` in src/lib.rs"
+    return Glue(folder, files, entry, ignored, advice)
 
 
 def _go(request: _Request) -> Glue:

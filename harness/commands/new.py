@@ -112,6 +112,8 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     # An editor needs the generated files before the first build.
     generated.refresh(program_settings.read(planned.entry, settings.parent, ""), [interface])
     click.echo(f"added it to {os.path.relpath(settings)}", err=True)
+    if planned.advice:
+        click.echo(planned.advice, err=True)
     if others and operation is None:
         choices = " or ".join(f"--operation {each.name}" for each in others)
         click.echo(f"it tests the operation {first.name}; choose another with {choices}", err=True)

@@ -100,3 +100,10 @@ def test_settings_and_a_filled_glue_are_kept(tmp_path):
     assert glue.read_text() == filled
     text = (farm.project / "pyproject.toml").read_text()
     assert ("# mine" in text, "hiredis" in text, text.count("command = ")) == (True, True, 1)
+
+
+def test_a_crate_without_a_library_gets_advice(tmp_path):
+    farm = programs.empty_project(tmp_path, "rust")
+    assert "src/lib.rs" not in farm.fuzz("new", "sql", "--language", "rust").stderr
+    (farm.project / "src/lib.rs").rename(farm.project / "src/main.rs")
+    assert "src/lib.rs" in farm.fuzz("new", "wasm", "--language", "rust").stderr

@@ -123,6 +123,17 @@ def test_go_code_that_cannot_run_in_a_bubble_is_not_tested(tmp_path, statement):
     assert "replace `go test -c` with `go build`" in done.stdout
 
 
+def test_a_finalizer_that_stops_a_janitor_is_no_obstacle(tmp_path):
+    statement = (
+        "stop := make(chan bool); go func() { <-stop }(); runtime.SetFinalizer(s, nil); "
+        "runtime.SetFinalizer(s, func(*Store) { close(stop) }); runtime.GC()"
+    )
+    farm = go_store(tmp_path, statement)
+    replace(farm.project / "keel.go", "package keel\n", 'package keel\n\nimport "runtime"\n')
+    done = run(farm)
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+
+
 def test_a_true_deadlock_in_go_is_a_crash(tmp_path):
     done = run(go_store(tmp_path, "<-make(chan bool)"), 2)
     assert (done.code, "hang in keel.Store.Set" in done.stdout) == (1, True), done.stdout

@@ -173,6 +173,36 @@ faults = ["pause"]
     assert done.code == 0, done.stdout + done.stderr
 
 
+NODE = """#include <signal.h>
+#include <unistd.h>
+void handle(void);
+static void resumed(int number) { handle(); }
+int main(int count, char **words) {
+    if (!fork()) execvp("redis-server", words);
+    signal(SIGCONT, resumed);
+    for (;;) pause();
+}
+"""
+
+
+def test_the_gate_builds_both_versions_of_a_cluster_whose_node_crashes(farm):
+    programs.require("redis-server")
+    (farm.project / "server.c").write_text(NODE)
+    replace(farm.project / "handle.c", CORRECT, WRONG)
+    (farm.project / "pyproject.toml").write_text(f"""[tool.fuzzfarm.clusters.mine]
+nodes = 1
+command = ["{{project}}/out/server", "--bind", "{{address}}", "--protected-mode", "no"]
+client = "resp://{{address}}:6379"
+promises = ["convergence"]
+faults = ["pause"]
+{BUILD}""")
+    commit(farm)
+    replace(farm.project / "handle.c", WRONG, f"{WRONG} /* a comment */")
+    done = farm.fuzz("gate", "--base", "main", "--executions", "1", "--jobs", "1")
+    assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
+    assert "1 of 1 changed file" in done.stdout
+
+
 def test_the_doctor_accepts_a_server_that_is_not_built_yet(farm):
     done = farm.fuzz("doctor")
     assert (done.code, "a run builds out/server" in done.stdout) == (0, True), done.stdout

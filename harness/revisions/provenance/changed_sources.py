@@ -121,15 +121,19 @@ class ChangedSources:
                 if executable.is_made_from(file.resolve()):
                     outputs[file][path] = Freshness.STALE if is_stale else Freshness.CURRENT
                 elif (
-                    is_stale and is_never_built and executable.is_opaque and self._is_product(file)
+                    is_stale
+                    and is_never_built
+                    and executable.is_opaque
+                    and self._is_product(file, executables.SUFFIXES)
                 ):
                     outputs[file][path] = Freshness.STALE
         return outputs
 
-    def _is_product(self, file: pathlib.Path) -> bool:
-        """Return whether a file is a compiler's source, and does not look like a test."""
+    def _is_product(self, file: pathlib.Path, suffixes: Collection[str]) -> bool:
+        """Return whether a file has one of some suffixes, and does not look like a test."""
         is_test = roles.suggests_tests(file.relative_to(self._changes.root).with_suffix(""))
-        return file.suffix in executables.SUFFIXES and not is_test
+        is_test = is_test or file.stem.endswith((".test", ".spec"))
+        return file.suffix in suffixes and not is_test
 
     def _in_scripts(
         self, selected: Selected, loaded: Sequence[pathlib.Path]
@@ -142,13 +146,16 @@ class ChangedSources:
             # The times of a checkout do not show in which order committed files were made.
             was_built = builder.own_build(selected) is not None or self._is_recommitted(path)
             for file, source in self._sources.items():
-                if source.path not in loaded and script.is_made_from(source):
+                if source.path in loaded:
+                    continue
+                is_older = _is_older(path, file)
+                is_unexplained = script.is_opaque and source.changes_behavior and not was_built
+                if script.is_made_from(source):
                     outputs.setdefault(file, {})[path] = script.freshness(
-                        source,
-                        [*self._sources.values()],
-                        is_older=_is_older(path, file),
-                        was_built=was_built,
+                        source, [*self._sources.values()], is_older=is_older, was_built=was_built
                     )
+                elif is_older and is_unexplained and self._is_product(file, scripts.SUFFIXES):
+                    outputs.setdefault(file, {})[path] = Freshness.STALE
         return outputs
 
     def _is_recommitted(self, path: pathlib.Path) -> bool:

@@ -28,6 +28,8 @@ _CONCLUSIVE_RUNS: Final = 6
 """The number of runs that three tokens are part of. Inlining a constant can restore fewer."""
 _SIMILAR: Final = 0.3
 """The share of some code's runs that even a compiler with many types to remove leaves intact."""
+_LEAST_SPACES: Final = 0.06
+"""The share of spaces among the characters of any code that has kept its layout."""
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
 _STRING_OR_COMMENT: Final = re.compile(rf"({_STRING}|\\.)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _TOKEN: Final = re.compile(r"[\w$]+|[^\s(){},;'\"`]")
@@ -106,6 +108,12 @@ class Source:
         self.old = Code(before.decode(errors="replace"))
         self.new = Code(text_in(path))
 
+    @property
+    def changes_behavior(self) -> bool:
+        """Whether more has changed than comments, or than a file of types."""
+        has_only_types = self.old.has_only_types and self.new.has_only_types
+        return not (has_only_types or self.old.equals(self.new))
+
 
 class Script:
     """A file that Node.js has loaded. `unignored` are the files that Git does not ignore."""
@@ -123,6 +131,12 @@ class Script:
     def code(self) -> Code:
         """The content of the file."""
         return Code(self._text)
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether it is a minified bundle, in which nothing shows its sources."""
+        is_minified = self._text.count(" ") < _LEAST_SPACES * len(self._text)
+        return is_minified and not self._mapped and self.path not in self._unignored
 
     def is_made_from(self, source: Source) -> bool:
         """Return whether the script was generated from some version of a source."""

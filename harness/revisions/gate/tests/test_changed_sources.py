@@ -102,6 +102,16 @@ def test_a_fresh_script_passes_and_other_sources_are_only_listed(tmp_path, build
     assert changed_files(farm) == (0, {"src/digest.ts", "program.mjs"}, set(others))
 
 
+def test_a_minified_bundle_without_a_build_must_be_newer_than_the_sources(tmp_path):
+    farm = typescript_project(tmp_path, ENTRY)
+    write(farm, {"dist/digest.cjs": "exports.normalize=e=>e.slice(0,1e5);\n"})
+    write(farm, {"src/digest.test.ts": "check();\n", "src/types.ts": "export type A = 1;\n"})
+    assert farm.fuzz(*GATE).code == 0
+    replace(farm.project / "src/digest.ts", "200000", "300000")
+    done = farm.fuzz(*GATE)
+    assert (done.code, "a stale dist/digest.cjs" in done.stdout) == (3, True), done.stdout
+
+
 def test_a_server_behind_a_wrapper_reports_its_scripts(tmp_path):
     entry = '[tool.fuzzfarm.servers.mine]\ntarget = "wire"\n'
     farm = typescript_project(

@@ -63,7 +63,9 @@ class Program:
 
     def listens(self) -> bool:
         """Return whether any of its processes has a listening TCP socket or a UDP socket."""
-        return procfs.serves(self.tree.members())
+        if is_listening := procfs.serves(self.tree.members()):
+            loaded_files.note_executables(self.tree)  # it may crash before it is killed
+        return is_listening
 
     def output(self) -> str:
         """Return the output since the last start."""
