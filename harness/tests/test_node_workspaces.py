@@ -61,3 +61,11 @@ def test_tsx_and_its_settings_are_found_in_the_folder_of_the_package(tmp_path):
     add_glue(farm, "web")
     done = farm.fuzz("run", "sql:total", *SHORT)
     assert done.code == 0, done.stdout
+
+
+def test_the_projects_linter_accepts_the_glue(tmp_path):
+    farm = programs.with_registries(programs.empty_project(tmp_path, "javascript"))
+    write(farm, {"package.json": {"devDependencies": {"standard": "17.1.2"}}})
+    shell(farm, "npm install")
+    assert farm.fuzz("new", "kv", "--language", "javascript").code == 0
+    assert shell(farm, "npx standard") == ""
