@@ -159,6 +159,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     import_time.connect(channel)  # a backend or a setup may take longer than an import
     confinement.begin_loading(spec, spec.loaded_files)
     loaded_files.log = spec.loaded_files
+    loaded_files.preload = str(pathlib.Path(__file__).with_name("loaded_scripts.cjs"))
     native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)
     if spec.focus:

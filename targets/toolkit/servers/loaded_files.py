@@ -13,12 +13,13 @@ from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 
 _VARIABLE: Final = "FUZZ_LOADED_FILES"
-_PRELOAD: Final = pathlib.Path(__file__).with_name("loaded_scripts.cjs")
 _RESTRICTIONS: Final = ("--permission", "--experimental-permission")
-"""The options with which Node.js would refuse to load `_PRELOAD`."""
+"""The options with which Node.js would refuse to load `preload`."""
 
 log = ""
 """The file to which this worker's processes append paths, or "" if nobody needs them."""
+preload = ""
+"""The script with which Node.js does that. The worker sets it, as an exported test lacks it."""
 
 
 def variables(command: Sequence[str], others: Mapping[str, str]) -> dict[str, str]:
@@ -26,8 +27,8 @@ def variables(command: Sequence[str], others: Mapping[str, str]) -> dict[str, st
     options = others.get("NODE_OPTIONS", "")
     if not log or any(word in _RESTRICTIONS for word in (*command, *options.split())):
         return {}
-    preload = json.dumps(str(_PRELOAD), ensure_ascii=False)
-    return {_VARIABLE: log, "NODE_OPTIONS": f"--require {preload} {options}"}
+    quoted = json.dumps(preload, ensure_ascii=False)
+    return {_VARIABLE: log, "NODE_OPTIONS": f"--require {quoted} {options}"}
 
 
 def note_executables(tree: ProcessTree) -> None:
