@@ -7,9 +7,11 @@ import sys
 import psutil
 import pytest
 
+from fuzzfarm.harness.revisions.diff import intentions
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import Farm, pause
 from fuzzfarm.harness.tests.programs import commit, replace
+from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED
 
 pytestmark = pytest.mark.integration
 
@@ -141,6 +143,18 @@ def test_diff_shows_a_call_whose_result_has_changed(farm):
     assert "--export" not in done.stdout
     done = farm.fuzz("diff", "--export", re.search(r"diff-\w+", done.stdout)[0])
     assert (done.code, done.stdout, "has no pytest test" in done.stderr) == (2, "", True)
+
+
+def test_diff_names_no_class_of_ours_and_keeps_what_was_accepted_under_one(farm):
+    commit(farm)
+    replace(farm.project / "keel.c", "// further calls", "check_order(sql, size);")
+    rejection = 'if (strstr(sql.data, "LIMIT")) return fuzz_reject("no limit");\n    size_t size ='
+    replace(farm.project / "fuzz/fuzz_sql.c", "size_t size = normalize", f"{rejection} normalize")
+    output = farm.fuzz("diff", "main", "sql").stdout
+    assert "after:  the program died" in output
+    assert not re.search("InputError|ProgramCrash", output)
+    former = {"direction": "rejects", "message": "InputError: no limit", "hunks": ["a"]}
+    assert intentions.is_accepted([former], ("rejects", f"{UNNAMED}: no limit"), "a")
 
 
 def test_the_program_is_confined(farm):

@@ -17,6 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, source
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program
 from fuzzfarm.targets.frontends.pyfunction.source_code import Writer
+from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 
 WIDTH = 200
 CONTEXT = 30
@@ -181,6 +182,8 @@ def _duration(outcome: ProgramOutcome) -> str:
 def _described(outcome: ProgramOutcome) -> str:
     if outcome.errors[:1] == [ENDED]:
         return f"{ENDED} with {outcome.message}"
+    if outcome.errors[:1] == [ProgramCrash.__name__]:
+        return outcome.message
     if outcome.result is ... and not outcome.errors:
         return "returns"
     text = f"raises {outcome.raised}" if outcome.errors else values.written(outcome.result)

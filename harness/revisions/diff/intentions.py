@@ -27,6 +27,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED, InputError
 
 FILE: Final = ".fuzzfarm/accepted-differences.json"
 FORMAT: Final = 1
@@ -93,8 +94,11 @@ def id_of(kind: tuple[str, str], cause: str) -> str:
 
 def is_accepted(known: list[dict[str, Any]], kind: tuple[str, str], cause: str) -> bool:
     """Return whether a difference with this direction and message, and this hunk, was accepted."""
+    direction, message = kind
+    # Release 0.3.0 named each rejection of a program after that class.
+    kinds = (kind, (direction, message.replace(UNNAMED, InputError.__name__, 1)))
     return any(
-        (entry["direction"], entry["message"]) == kind and cause in entry["hunks"]
+        (entry["direction"], entry["message"]) in kinds and cause in entry["hunks"]
         for entry in known
     )
 

@@ -20,9 +20,9 @@ from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapsh
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.toolkit.calls import Call, Ending
-from fuzzfarm.targets.toolkit.program import sessions
+from fuzzfarm.targets.toolkit.program import errors, sessions
 from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS
-from fuzzfarm.targets.toolkit.program.outcomes import Exchange
+from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED, Exchange, ProgramCrash
 
 MOST_LENGTH: Final = 4096
 """The length of the longest argument that is written."""
@@ -155,6 +155,8 @@ def _outcome(code: Code, call: Call, root: str) -> ProgramOutcome:
         assert isinstance(call.value, Exception), "a call that does not return raises"
         message = outcomes.message_of(call.value)
         names = [kind.__name__ for kind in type(call.value).__mro__]
+        if isinstance(call.value, ProgramCrash) and (report := call.value.report):
+            names, message = [errors.name_of(report) or UNNAMED], report.message.partition("\n")[0]
         if root:
             message = message.replace(root, _ROOT).replace(os.path.split(root)[0], f"{_ROOT}/..")
         return ProgramOutcome(status, 0, names, message)
