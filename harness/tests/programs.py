@@ -160,7 +160,7 @@ KV_IN_JAVASCRIPT = _javascript(
         "return this.store.delete(key);",
     ),
     ("constructor() {}", "store = new mylib.Store();"),
-    methods="setWithTtl(key, value, ttlMs) { this.store.set(key, value, ttlMs); }",
+    methods="setWithTtl = (key, value, ttlMs) => { this.store.set(key, value, ttlMs); };",
 )
 STORES = (KV_IN_RUST, KV_IN_GO, KV_IN_C, KV_IN_JAVASCRIPT)
 GOSSIP = _javascript(

@@ -132,7 +132,7 @@ def in_language(language: Language, expectation: str) -> str:
                 return language.quoted(ast.literal_eval(found[0]))
         return constants.get(found[0], found[0])
 
-    return _PYTHON.sub(translated, expectation)
+    return _PYTHON.sub(translated, expectation.replace("no exception", "no error"))
 
 
 def _pieces(language: Language, value: object, depth: int) -> Iterator[str]:
