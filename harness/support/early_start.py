@@ -73,7 +73,7 @@ def variables(python: str) -> dict[str, str]:
     theirs = found.pop("PYTHONPATH", "").split(os.pathsep)
     if python == sys.executable:
         # A child of the same interpreter imports fuzzfarm from the same folder as this process,
-        # followed by the user's PYTHONPATH. This module avoids pathlib, which is slow to import.
+        # and keeps the user's PYTHONPATH. This module avoids pathlib, which is slow to import.
         named = [os.path.abspath(path) for path in theirs if path]  # noqa: PTH100 - see above
         first = [] if ROOT in named else [ROOT]  # another revision's packages may precede it
         found["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*first, *named]))

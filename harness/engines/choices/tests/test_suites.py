@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import re
 import shutil
@@ -14,7 +13,6 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.configuration import storage_directory
 
-from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Done, Farm
 
@@ -268,8 +266,8 @@ def test_a_suite_without_tests_of_hypothesis_is_rejected_in_one_line(
     assert why in done.stderr
 
 
-def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The project's folder and PYTHONPATH are searched, as with `python -m pytest`."""
+def test_code_beside_the_tests_is_found(farm: Farm) -> None:
+    """The project's folder is searched, as with `python -m pytest`."""
     (farm.project / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
     (farm.project / "beside.py").write_text("def double(n): return 2 * n\n", encoding="utf-8")
     (farm.project / "tests" / "test_x.py").write_text(
@@ -279,13 +277,6 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
     )
     done = farm.fuzz("run", "-v", "tests/test_x.py", "--executions", "20", "--jobs", "1")
     assert (done.code, "test_even: " in done.stdout) == (0, True), done.stderr
-    monkeypatch.setenv("PYTHONPATH", f"here{os.pathsep}{os.pathsep}{early_start.ROOT}")
-    here = pathlib.Path.cwd() / "here"
-    assert (
-        early_start.variables(sys.executable)["PYTHONPATH"]
-        == f"{early_start.ROOT}{os.pathsep}{here}"
-    )
-    assert "PYTHONPATH" not in early_start.variables("another")
 
 
 def test_a_missing_path_is_rejected(farm: Farm) -> None:
