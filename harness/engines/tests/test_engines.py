@@ -184,6 +184,9 @@ def test_only_engines_and_front_ends_test_names():
         "harness/workers/instrumentation/sys_monitoring.py": 1,
         "harness/planning/project_python/conflicts.py": 1,
         "targets/support/farm_packages.py": 1,
+        # These two mean the language Go, and not the engine.
+        "targets/toolkit/program/layout.py": 1,
+        "targets/toolkit/program/glue/generated.py": 1,
         # These two start the forks, and so depend on the field itself.
         "harness/jobs/fork_servers.py": 1,
         "harness/jobs/replayers.py": 1,
