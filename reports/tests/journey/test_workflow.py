@@ -20,8 +20,8 @@ def nightly_workflow(project, option):
     assert project.shell(f"fuzz init --action acme/fuzzfarm@v1 {option}").code == 0
     workflow = yaml.safe_load((project.folder / WORKFLOW).read_text())
     workflow["jobs"].pop("gate", None)  # the player ignores the conditions of jobs
-    _, build, action = workflow["jobs"]["fuzz"]["steps"]
-    assert build["run"].startswith("cargo build --example")
+    # There is no build step, because only the action can generate the rest of the glue.
+    _checkout, action = workflow["jobs"]["fuzz"]["steps"]
     action["with"]["select"] = f"{action['with'].get('select', '')} {project.budget}"
     return yaml.safe_dump(workflow, sort_keys=False)
 
