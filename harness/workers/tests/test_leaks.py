@@ -135,6 +135,7 @@ def test_bounded_caches_and_pools_are_no_leaks(tmp_path):
 
 
 PROBE_OF_HANGING_VARIATIONS = """
+import signal
 from types import SimpleNamespace
 from fuzzfarm.harness.workers.leak_probe import LeakProbe
 from fuzzfarm.targets.toolkit import input_sequences
@@ -145,6 +146,7 @@ limits = SimpleNamespace(memory_mib=512, timeout_s=60)
 loaded = SimpleNamespace(check=limits, run=check, adapter=None)
 inputs = input_sequences.repeated([b"*/15 * * * *"], input_sequences.Expected("memory", 0.0))
 print(LeakProbe(loaded, lambda data: None).run(inputs))
+signal.setitimer(signal.ITIMER_VIRTUAL, 0)  # as in a worker: a tick during the exit would be fatal
 """
 
 
