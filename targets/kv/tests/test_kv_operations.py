@@ -2,6 +2,7 @@
 
 import collections
 import math
+import threading
 import time
 
 import pytest
@@ -153,7 +154,12 @@ class OnServer(stores.Cache):
 
 
 def test_a_store_with_a_real_clock_is_refused_instead_of_blamed(monkeypatch):
-    monkeypatch.setattr(time, "sleep", lambda _: monkeypatch.setattr(OnServer, "has_slept", True))
+    def expire_keys(seconds):
+        # A thread of another test may be polling.
+        if threading.current_thread() is threading.main_thread() and seconds >= 1:
+            monkeypatch.setattr(OnServer, "has_slept", True)
+
+    monkeypatch.setattr(time, "sleep", expire_keys)
     with pytest.raises(FarmError, match="a clock that cannot be replaced"):
         machine_of("kv", OnServer)
 
