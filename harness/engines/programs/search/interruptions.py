@@ -32,6 +32,8 @@ SLOW_S, SUSPECT_S = 0.06, 0.5
 """The CPU time after which a program with large numbers is ended, and one that may be a hang."""
 IDLE_TICKS, IDLE_WITHIN_S = 5, 2.0
 """The number of ticks at which a callable that waits has been asleep, and the time for them."""
+THREAD_WORK_S: Final = 20e-6
+"""The CPU time of other threads that is more than the error of measuring it."""
 SWALLOWED: Final = 3
 """The number of interruptions that a waiting program may catch, or need for its clean-up."""
 HANG_SHARE, TEXT_CREDIT_S, CREDIT_S = 0.03, 4.0, 0.7
@@ -61,6 +63,7 @@ class Interruptions:
         """The function that has begun the running program."""
         self._is_hurried = False
         self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
+        self._other_threads_s = 0.0
         self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
         self._hooks, self._waits = WaitHooks(), 0
         self.on_wait: Callable[[], None] = lambda: None
@@ -163,7 +166,11 @@ class Interruptions:
     def _has_slept(self, used_s: float) -> bool:
         """Return whether the process has slept for most of the time since the previous tick."""
         switches, self._switches = self._switches, resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+        have_threads_worked = self._have_other_threads_worked()
         if self._switches == switches or used_s >= TICK_S / 5:
+            return False
+        # A brief program may have joined a thread that waited for a CPU, and has ended by now.
+        if have_threads_worked and self._seen != self._number:
             return False
         # On a busy machine, a brief wait for a file is followed by a long wait for a CPU.
         starved_s, self._starved_s = self._starved_s, own_time.starved_s()
@@ -171,6 +178,12 @@ class Interruptions:
             return False
         # That counts only the main thread, which may have joined one that waits for a CPU.
         return not own_time.is_other_thread_ready()
+
+    def _have_other_threads_worked(self) -> bool:
+        """Return whether other threads have used a CPU since the previous tick."""
+        before_s = self._other_threads_s
+        self._other_threads_s = time.process_time() - time.thread_time()
+        return self._other_threads_s - before_s > THREAD_WORK_S
 
     def _is_idle(self, name: str) -> bool:
         now_s = time.monotonic()
