@@ -64,13 +64,14 @@ _simulations: Final[list[Simulation]] = []
 
 def current() -> Simulation | None:
     """Return the simulation that applies now, if there is one."""
-    return _simulations[-1] if _simulations else None
+    last = _simulations[-1:]  # another thread may end it between a test and an index
+    return last[0] if last else None
 
 
 def _simulation_of(caller: types.FrameType) -> Simulation | None:
     if not _simulations or f"{caller.f_globals.get('__name__')}.".startswith(_REAL_CALLERS):
         return None
-    return _simulations[-1]
+    return current()
 
 
 class _Replacement:
@@ -158,8 +159,8 @@ def _seed_new_generators() -> None:
     usual = random.Random.seed
 
     def seed(self: random.Random, a: Any = None, version: int = 2) -> None:
-        if a is None and _simulations:
-            a = _simulations[-1].entropy.getrandbits(64)
+        if a is None and (simulation := current()):
+            a = simulation.entropy.getrandbits(64)
         usual(self, a, version)
 
     random.Random.seed = seed  # type: ignore[method-assign]  # `Random()` offers no other hook

@@ -2,6 +2,9 @@
 
 import subprocess
 import sys
+import types
+
+from fuzzfarm.targets.toolkit.world import surroundings
 
 PROGRAM = """
 import pickle, random, sys, time, types, uuid
@@ -47,3 +50,15 @@ def test_clocks_and_randomness_are_virtual_only_inside_a_simulation(monkeypatch)
         [sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=False
     )
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_a_simulation_may_end_while_another_thread_reads_the_clock(monkeypatch):
+    simulations = [object()]
+
+    class Globals:
+        def get(self, _name):
+            simulations.clear()  # as if the main thread had run at this moment
+            return "shop"
+
+    monkeypatch.setattr(surroundings, "_simulations", simulations)
+    assert surroundings._simulation_of(types.SimpleNamespace(f_globals=Globals())) is None
