@@ -26,9 +26,9 @@ from fuzzfarm.harness.failures.masked import Scope
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Found
-from fuzzfarm.targets.frontends.pyfunction.as_subject import lineage
-from fuzzfarm.targets.frontends.pyfunction.as_subject.lineage import CodeName
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
+from fuzzfarm.targets.kit import lineage
+from fuzzfarm.targets.kit.lineage import CodeName
 from fuzzfarm.targets.support.git import output_or_empty
 
 

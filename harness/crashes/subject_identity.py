@@ -20,8 +20,8 @@ from fuzzfarm.harness.crashes import witnesses
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
-from fuzzfarm.targets.frontends.pyfunction.as_subject import lineage
-from fuzzfarm.targets.frontends.pyfunction.as_subject.lineage import CodeName
+from fuzzfarm.targets.kit import lineage
+from fuzzfarm.targets.kit.lineage import CodeName
 from fuzzfarm.targets.support import renames, user_code
 from fuzzfarm.targets.toolkit.kinds import CODE
 

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple, NoReturn
 from fuzzfarm.harness.failures.failure import Failure, as_hang
 from fuzzfarm.harness.workers import confinement, limits, sanitizer
 from fuzzfarm.harness.workers.protocol import channel
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.platform.interface import Exit

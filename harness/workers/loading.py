@@ -190,7 +190,7 @@ def load_job(
     try:
         adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     except BrokenSampleError as broken:
-        from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
+        from fuzzfarm.targets.kit import broken_sample
 
         adapter = broken_sample.BrokenSubject(broken, explainer)
         check = broken_sample.in_place_of(check)

@@ -36,7 +36,7 @@ FARM = "fuzzfarm"
 BUILT_IN = f"{FARM}.targets"
 FRONTENDS = f"{BUILT_IN}.frontends"
 """The package with the ways in for the user's code, each of which is a target, too."""
-MACHINERY = frozenset({"discovery", "frontends", "support", "toolkit"})
+MACHINERY = frozenset({"discovery", "frontends", "kit", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
 REPLACEABLE = frozenset({"api", "cluster", "wire"})
 """The built-in targets that give way to a user's target with the same name."""

@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+    from fuzzfarm.targets.kit.code import Code
 
 Members = Collection[str] | Mapping[str, bool]
 """The names of the live members, or whether each known member is considered alive."""

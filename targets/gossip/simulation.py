@@ -11,11 +11,11 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Any, Self
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import imported
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.interface import Features, SimulatedMember
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.timeline import imported
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.hosts import Host

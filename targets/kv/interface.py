@@ -11,8 +11,8 @@ import enum
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit import life_cycle
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.toolkit.features import feature
 
 OPERATIONS: Final = (

@@ -21,7 +21,7 @@ from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.as_subject.readers import Reader
+    from fuzzfarm.targets.kit.readers import Reader
 
 _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 

@@ -13,13 +13,13 @@ import functools
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
+from fuzzfarm.targets.kit import life_cycle
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
     from hypothesis.stateful import RuleBasedStateMachine
 
-    from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+    from fuzzfarm.targets.kit.timeline import Timeline
     from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 
 NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]

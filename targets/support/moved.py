@@ -44,6 +44,8 @@ gossip.subjects.code_node          gossip.subjects.binding
 gossip.subjects.serf               gossip.members.serf  gossip.checks.members.serf
 gossip.subjects.valkey             gossip.members.valkey  gossip.checks.members.valkey
 
+kit  pyfunction.as_subject  frontends.pyfunction.as_subject
+
 kv.checks.*                           kv.* for agreement compare concurrent machine markers stress
 kv.checks.*                           kv.* for wire wording
 kv.checks.agreement.*                 kv.* for agree findings repairs

@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, sampling
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
+from fuzzfarm.targets.kit import binding, sampling
+from fuzzfarm.targets.kit.binding import Role
 from fuzzfarm.targets.resp.checks import parse
 from fuzzfarm.targets.sql.inputs.standard_statements import statements
 from fuzzfarm.targets.support.errors import FarmError

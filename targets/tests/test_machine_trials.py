@@ -5,9 +5,9 @@ import importlib
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import feature_trials, trial_cases
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import TriedCase
+from fuzzfarm.targets.kit import feature_trials, trial_cases
+from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.kit.trial_cases import TriedCase
 from fuzzfarm.targets.kv.tests import usual_stores as stores
 from fuzzfarm.targets.scheduler.tests import timers
 from fuzzfarm.targets.tests import own_code

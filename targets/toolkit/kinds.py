@@ -205,7 +205,7 @@ class Running:
 
 DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"
 """The `Subject.describe` of the subject `server://NAME`."""
-DESCRIBE_CODE: Final = "fuzzfarm.targets.frontends.pyfunction.as_subject.describing:describe"
+DESCRIBE_CODE: Final = "fuzzfarm.targets.kit.describing:describe"
 """The `Subject.describe` of the subject `code://MODULE:NAME`."""
 CODE: Final = "code"
 """The name of that subject, which users select as `TARGET@MODULE:NAME`."""

@@ -18,7 +18,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.frontends.pyfunction import definitions
-from fuzzfarm.targets.frontends.pyfunction.as_subject import lineage
+from fuzzfarm.targets.kit import lineage
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.triage import acceptances
 from fuzzfarm.triage.tests.filing import Desk, occurrence

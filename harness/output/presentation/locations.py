@@ -16,6 +16,7 @@ from fuzzfarm.targets.support.moved import current_name
 _MACHINERY: Final = (
     "fuzzfarm.harness.",
     "fuzzfarm.targets.frontends.",
+    "fuzzfarm.targets.kit.",
     "fuzzfarm.targets.support.",
     "fuzzfarm.targets.toolkit.",
 )

@@ -24,9 +24,9 @@ from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.comparisons import WIDE, Operation, Written, source_of
 from fuzzfarm.targets.discovery import default_subjects
-from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
+from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.revisions.diff import examples
 from fuzzfarm.harness.revisions.diff.confirmation import Confirmed
 from fuzzfarm.harness.tests import odd_values
-from fuzzfarm.targets.frontends.pyfunction.as_subject import transcripts, value_code
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.kit import transcripts, value_code
 from fuzzfarm.targets.toolkit import values
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.literals import literal

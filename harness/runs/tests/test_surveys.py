@@ -7,8 +7,8 @@ import pytest
 
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial
+from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.kit.trials import Trial
 from fuzzfarm.targets.kv import TARGET
 from fuzzfarm.targets.kv.checks.concurrent import in_process
 from fuzzfarm.targets.kv.tests import racing
@@ -21,7 +21,7 @@ BREAK_SURVEY = """
 import sys
 
 def break_it(event, arguments):
-    module = sys.modules.get("fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases")
+    module = sys.modules.get("fuzzfarm.targets.kit.trial_cases")
     if event == "import" and hasattr(module, "run_machine"):
         module.{}
 

@@ -41,13 +41,13 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
     source_of,
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
-from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcripts, trial_cases
-from fuzzfarm.targets.frontends.pyfunction.as_subject.broken_sample import BrokenSubject
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode, code_of
-from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import is_accident_of_ours
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
+from fuzzfarm.targets.kit import acceptance, transcripts, trial_cases
+from fuzzfarm.targets.kit.broken_sample import BrokenSubject
+from fuzzfarm.targets.kit.comparing import Comparison
+from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
+from fuzzfarm.targets.kit.transcripts import WrittenCall
+from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
+from fuzzfarm.targets.kit.trials import Trials
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, claims, contracts, resource
 from fuzzfarm.targets.toolkit.claims import Claim

@@ -11,7 +11,7 @@ from types import FrameType
 from typing import Final
 
 from fuzzfarm.harness.workers.analysis import time_limit
-from fuzzfarm.targets.frontends.pyfunction.as_subject import trial_cases
+from fuzzfarm.targets.kit import trial_cases
 from fuzzfarm.targets.toolkit.kinds import Machine
 from fuzzfarm.targets.toolkit.program.calling import Program
 

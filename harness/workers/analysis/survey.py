@@ -22,10 +22,10 @@ from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
-from fuzzfarm.targets.frontends.pyfunction.as_subject.broken_sample import BrokenSubject
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import is_accident_of_ours
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.kit.broken_sample import BrokenSubject
+from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
+from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts, resource
 from fuzzfarm.targets.toolkit.references import load

@@ -14,8 +14,8 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.program_reports import failure_of_crash
 from fuzzfarm.harness.workers.convincing_examples import in_words
 from fuzzfarm.harness.workers.demonstrating import running, sources
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Reduction
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode, code_of
+from fuzzfarm.targets.kit.operations import Reduction
+from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.program import outcomes, sessions
 from fuzzfarm.targets.toolkit.program.operations import CLOSE

@@ -37,6 +37,11 @@ _WORKERS: Final = (
 """The modules that call a user's code or psutil outside of executions."""
 _CALLEE: Final = "fuzzfarm.targets.frontends.pyfunction.callee"
 """The module that calls a function that the user has named."""
+_ADAPTERS: Final = (
+    "fuzzfarm.targets.frontends.pyfunction.",
+    "fuzzfarm.targets.frontends.pyharness.",
+    "fuzzfarm.targets.kit.",
+)
 _MAX_FRAMES: Final = 100
 
 
@@ -102,10 +107,7 @@ def _is_helping(module: str, inner: list[FrameType], own: tuple[str, ...]) -> bo
     """Return whether an adapter of the farm makes a call for itself, and not to the subject."""
     if module == _CALLEE and not inner:  # the subject is written in C
         return False
-    is_adapter = module.startswith(
-        ("fuzzfarm.targets.frontends.pyfunction.", "fuzzfarm.targets.frontends.pyharness.")
-    )
-    return is_adapter and not any(is_own(frame, own) for frame in inner)
+    return module.startswith(_ADAPTERS) and not any(is_own(frame, own) for frame in inner)
 
 
 def is_own(frame: FrameType, own: tuple[str, ...]) -> bool:

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.reports.bench.subjects.catalog import Driver, Package
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.hosts import World
 

@@ -33,7 +33,8 @@ RAISED = "raised"
 NATIVE = "native"
 DEPENDENCY = "dependency"
 MAX_MESSAGE: Final = 60
-_FRONT_END: Final = "fuzzfarm.targets.frontends.pyfunction"
+_CALLERS: Final = ("fuzzfarm.targets.frontends.pyfunction.", "fuzzfarm.targets.kit.")
+"""The packages that call the code under test."""
 _RAISE: Final = dis.opmap["RAISE_VARARGS"]
 _DEFECTS: Final = (AssertionError, SystemError)
 """The errors that show a defect even if the code raises them itself."""
@@ -308,7 +309,7 @@ def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
     depth = module.count(".") + 1 + (file[-1] == "__init__.py")
     location = (
         ""
-        if module.startswith(_FRONT_END) and ".tests." not in module
+        if module.startswith(_CALLERS) and ".tests." not in module
         else f"{'/'.join(file[-depth:])}:{entry.tb_lineno}"
     )
     name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, NAMES, SETTLE
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit.operations import Operation
 
 SEEDS: Final = 4
 """The number of seeds with which a scenario must pass, so that the base rarely does by luck."""

@@ -6,14 +6,14 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.wording import STRANGER_JOINS
 from fuzzfarm.targets.gossip.explaining.reducing import LINK_FAILURES, reduced
 from fuzzfarm.targets.gossip.explaining.replaying import incident_of
 from fuzzfarm.targets.gossip.explaining.writing import is_about_map, written
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit.operations import Log, Operation, can_replay
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -6,15 +6,15 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
-    Operation,
-    Reduction,
-    replaced,
-)
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.interface import Features
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit.operations import (
+    Operation,
+    Reduction,
+    replaced,
+)
 from fuzzfarm.targets.toolkit import costs, same_failure
 from fuzzfarm.targets.toolkit.oracles import Violation
 

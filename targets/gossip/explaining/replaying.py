@@ -6,13 +6,13 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
 from fuzzfarm.targets.gossip.explaining import caught_errors
 from fuzzfarm.targets.gossip.interface import Features
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.program_code import ProgramCode
 from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -6,14 +6,14 @@ import inspect
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.wording import KEY_DIFFERS
 from fuzzfarm.targets.gossip.explaining.replaying import options_of, play, simulation_for
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit import story_scripts
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.toolkit import source_lines
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -10,8 +10,8 @@ import itertools
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.histories import Format, number_from
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.histories import Format, number_from
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 

@@ -8,14 +8,14 @@ import functools
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses, sample_sessions
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, Trait
 from fuzzfarm.targets.gossip.subjects.code_node import ASYNCIO_SHAPE, OwnNode
+from fuzzfarm.targets.kit import accidents, guesses, sample_sessions
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.guesses import Basis, Question
+from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
+from fuzzfarm.targets.kit.timeline import UPTIME_S, imported
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -11,12 +11,12 @@ import time
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
+from fuzzfarm.targets.kit import binding
+from fuzzfarm.targets.kit.binding import Binding, Role
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
 from fuzzfarm.targets.gossip.interface import EVENTUAL, Implementation
+from fuzzfarm.targets.kit.trials import Trial, Trials
 
 _VALUES: Final = (
     ("heals", True, ("part", "cut", "pause")),

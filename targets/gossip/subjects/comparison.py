@@ -11,10 +11,6 @@ import random
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import histories
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, replaced
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
 from fuzzfarm.targets.gossip.checks.scenario import story_of
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.inputs import scenarios
@@ -22,6 +18,10 @@ from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, SETTLE
 from fuzzfarm.targets.gossip.interface import EVENTUAL
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
+from fuzzfarm.targets.kit import histories
+from fuzzfarm.targets.kit.comparing import Comparison, Step
+from fuzzfarm.targets.kit.operations import Operation, replaced
+from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.toolkit import drawing, features
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.claims import Claim

@@ -10,7 +10,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SHARED_PREFIX
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import KEEPS, WRONG
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps

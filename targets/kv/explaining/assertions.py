@@ -6,7 +6,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_listings import Bounds
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import About
 from fuzzfarm.targets.kv.interface import REJECTED

@@ -7,9 +7,9 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.operations import Operation, can_replay
+from fuzzfarm.targets.kit.races.oracle import Race
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog, is_filling

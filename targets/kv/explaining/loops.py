@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.interface import Pairs

@@ -9,11 +9,11 @@ import inspect
 from collections.abc import AsyncIterable, Callable, Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use
-from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit import clock_use
+from fuzzfarm.targets.kit.clock_use import ClockUse
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.story_scripts import raising_line
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.explaining.loops import keys_of, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import forget
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore

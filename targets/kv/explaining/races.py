@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import explaining
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
+from fuzzfarm.targets.kit.races import explaining
+from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kv.explaining.observing import observe
 from fuzzfarm.targets.kv.explaining.scripting import StoreScript
 from fuzzfarm.targets.kv.subjects.shape import OwnStore

@@ -10,7 +10,7 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
+from fuzzfarm.targets.kit.operations import (
     Operation,
     Reduction,
     can_replay,

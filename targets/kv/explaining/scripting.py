@@ -6,12 +6,12 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use, story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import FakeClock, Story
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, UPTIME_S
+from fuzzfarm.targets.kit import clock_use, story_scripts
+from fuzzfarm.targets.kit.clock_use import ClockUse
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit.story_scripts import FakeClock, Story
+from fuzzfarm.targets.kit.timeline import BEGIN_S, UPTIME_S
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of
 from fuzzfarm.targets.kv.explaining.observing import Observation
 from fuzzfarm.targets.kv.interface import LISTINGS, REOPENINGS

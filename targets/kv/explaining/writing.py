@@ -5,8 +5,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
+from fuzzfarm.targets.kit import story_scripts
+from fuzzfarm.targets.kit.operations import Operation, can_replay
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.explaining import assertions
 from fuzzfarm.targets.kv.explaining.assertions import Absence, Demand, Marker

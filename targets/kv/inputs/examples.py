@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import UNUSUAL_SECONDS
 from fuzzfarm.targets.kv.inputs.histories import FORMAT
 from fuzzfarm.targets.kv.interface import REOPENINGS

@@ -10,8 +10,8 @@ import random
 from collections.abc import Collection, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.histories import Format, number_from
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.histories import Format, number_from
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine import in_process_data as data
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED
 from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE, REOPENINGS, Aliases

@@ -7,10 +7,10 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
+from fuzzfarm.targets.kit import accidents, guesses
+from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.guesses import Basis, Question
+from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.kv.interface import Trait
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.method_samples import MethodSamples

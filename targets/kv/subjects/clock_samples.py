@@ -8,7 +8,7 @@ import math
 import time
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, Timeline
+from fuzzfarm.targets.kit.timeline import BEGIN_S, Timeline
 from fuzzfarm.targets.kv.interface import REJECTED
 from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
 from fuzzfarm.targets.support.errors import FarmError

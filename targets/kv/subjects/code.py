@@ -15,19 +15,19 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+from fuzzfarm.targets.kit import (
     binding,
     guesses,
     life_cycle,
     sample_sessions,
     uncalled_methods,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
+from fuzzfarm.targets.kit.binding import Role
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.guesses import Basis, Question
+from fuzzfarm.targets.kit.life_cycle import Instance
+from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
+from fuzzfarm.targets.kit.timeline import Timeline, imported
 from fuzzfarm.targets.kv.interface import (
     LONGEST,
     OF_WHOLE_STORE,

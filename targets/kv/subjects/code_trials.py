@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.kv.checks.machine.in_process import MOST_FILLED
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
 from fuzzfarm.targets.kv.interface import LISTINGS, REJECTED, Implementation

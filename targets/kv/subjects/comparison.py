@@ -8,9 +8,9 @@ import random
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import histories
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, replaced
+from fuzzfarm.targets.kit import histories
+from fuzzfarm.targets.kit.comparing import Comparison, Step
+from fuzzfarm.targets.kit.operations import Operation, replaced
 from fuzzfarm.targets.kv.checks.history import playable, variant
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS
 from fuzzfarm.targets.kv.explaining import observing

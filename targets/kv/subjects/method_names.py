@@ -7,8 +7,8 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.kit import binding
+from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support import signatures
 

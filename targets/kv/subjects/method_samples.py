@@ -13,16 +13,16 @@ import random
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+from fuzzfarm.targets.kit import (
     accidents,
     binding,
     guesses,
     sample_sessions,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.binding import Role
+from fuzzfarm.targets.kit.guesses import Basis, Question
+from fuzzfarm.targets.kit.sampling import Sampler
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
     LISTINGS,
     LONGEST,

@@ -12,12 +12,12 @@ import re
 from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence, Sized
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.program_code import ProgramCode
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sample_sessions import collected
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.kit.program_code import ProgramCode
+from fuzzfarm.targets.kit.sample_sessions import collected
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
     LISTINGS,
     OF_WHOLE_STORE,

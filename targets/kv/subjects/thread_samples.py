@@ -6,7 +6,7 @@ import contextlib
 import enum
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.interface import Features
 from fuzzfarm.targets.kv.subjects.shape import Shape
 

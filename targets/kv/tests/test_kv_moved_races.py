@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
+from fuzzfarm.targets.kit.races import threads
 
 pytestmark = [
     pytest.mark.integration,

@@ -7,11 +7,11 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Plan
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.scopes import Scope
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import threads
+from fuzzfarm.targets.kit.races.plans import Plan
+from fuzzfarm.targets.kit.races.scopes import Scope
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.tests import racing
 from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.tests import findings, own_code, races

@@ -5,9 +5,9 @@ import threading
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import oracle, threads
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Plan
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import oracle, threads
+from fuzzfarm.targets.kit.races.plans import Plan
 from fuzzfarm.targets.kv.tests import racing, waiting_stores
 from fuzzfarm.targets.tests import own_code, races
 from fuzzfarm.targets.toolkit import remarks

@@ -6,8 +6,8 @@ import dataclasses
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.mysql.checks import classify, labels
 from fuzzfarm.targets.mysql.checks.labels import UNKNOWN, Mislabelled, Owed
 from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in

@@ -6,8 +6,8 @@ import itertools
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.mysql.checks import statement_ids
 from fuzzfarm.targets.mysql.checks.parts import payloads_of
 from fuzzfarm.targets.mysql.checks.statement_ids import ID_END, id_in

@@ -7,8 +7,8 @@ import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import FedCode, StreamCode, Trace
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
+from fuzzfarm.targets.kit.reader_code import FedCode, StreamCode, Trace
+from fuzzfarm.targets.kit.reader_scripts import (
     ReaderScripts,
     is_repeatable,
 )

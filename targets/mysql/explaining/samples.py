@@ -5,9 +5,9 @@ from __future__ import annotations
 import ast
 import re
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import reader_samples
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit import reader_samples
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, EXECUTE, Numbering
 from fuzzfarm.targets.mysql.subjects.code import (
     FIRST,

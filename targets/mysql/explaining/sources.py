@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources
+from fuzzfarm.targets.kit.value_code import part_sources
 from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.framing import NUMBERS
 from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal

@@ -12,9 +12,9 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.kit import readers
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, QUERY, Numbering, Packet, messages
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait

@@ -7,7 +7,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import (
+from fuzzfarm.targets.kit.trials import (
     ONLY_INPUTS,
     Trial,
     Trials,

@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.mysql.checks import reading
 from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
 from fuzzfarm.targets.mysql.explaining import known_kinds

@@ -5,8 +5,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.readers import Reader, Sample
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.readers import Reader, Sample
 from fuzzfarm.targets.mysql.inputs.framing import Packet
 
 

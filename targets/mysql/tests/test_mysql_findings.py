@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.workers.demonstrating import stages
-from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
+from fuzzfarm.targets.kit import acceptance
 from fuzzfarm.targets.mysql.checks import packets
 from fuzzfarm.targets.mysql.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.mysql.inputs import dialog, examples

@@ -6,7 +6,7 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
 from fuzzfarm.targets.mysql import TARGET
 from fuzzfarm.targets.mysql.checks import classify, parts, rules
 from fuzzfarm.targets.mysql.inputs import examples

@@ -8,8 +8,8 @@ import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.path.checks.expectations import Avoids, Inside, Names
 from fuzzfarm.targets.path.explaining import site_files
 from fuzzfarm.targets.path.inputs.request import parse

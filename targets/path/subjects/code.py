@@ -11,8 +11,8 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.path.inputs import mount_prefixes, site
 from fuzzfarm.targets.path.inputs.url_kinds import url_of
 from fuzzfarm.targets.path.interface import Features, ResolverSubject, Trait

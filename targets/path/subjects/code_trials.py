@@ -8,8 +8,8 @@ import itertools
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import ENOUGH_INPUTS
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.kit.feature_trials import ENOUGH_INPUTS
+from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.path.checks.right_file import ENCODED_FILES, found_for, require_declared
 from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.site import ORDINARY

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.path.checks import escapes
 from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.grammar import PATHS

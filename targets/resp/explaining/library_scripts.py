@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.parse import MAX_ERROR_TEXT
 from fuzzfarm.targets.resp.checks.representation import body_of

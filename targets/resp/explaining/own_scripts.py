@@ -6,12 +6,12 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import StreamCode
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
+from fuzzfarm.targets.kit.reader_code import StreamCode
+from fuzzfarm.targets.kit.reader_scripts import (
     ReaderScripts,
     is_repeatable,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources, source_of
+from fuzzfarm.targets.kit.value_code import part_sources, source_of
 from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
 from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, holds, is_text, leaves

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.differential import Disagreement
 from fuzzfarm.targets.resp.checks.resource_bounds import Excess

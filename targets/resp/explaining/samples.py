@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import reader_samples
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit import reader_samples
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.resp.subjects.code import SAMPLE
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Explanation

@@ -7,8 +7,8 @@ import tracemalloc
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.kit import acceptance, readers
+from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.representation import as_bytes, leaves
 from fuzzfarm.targets.resp.checks.scan import scan

@@ -9,7 +9,7 @@ import itertools
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials, limit_of
+from fuzzfarm.targets.kit.trials import Trial, Trials, limit_of
 from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.demands import MODEST, VALID
 from fuzzfarm.targets.resp.checks.specification import RESP3_FORMS

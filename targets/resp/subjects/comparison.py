@@ -8,7 +8,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.resp.checks import chunks
 from fuzzfarm.targets.resp.checks.specification import RESP2_FORMS, RESP3_FORMS, Message, messages
 from fuzzfarm.targets.resp.explaining.edits import Stream, scalar

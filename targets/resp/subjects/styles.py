@@ -7,8 +7,8 @@ import dataclasses
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.readers import Reader
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
+from fuzzfarm.targets.kit.readers import Reader
+from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.resp.checks import outcomes
 from fuzzfarm.targets.resp.checks.representation import (
     CONTAINERS,

@@ -14,11 +14,11 @@ from typing import Any, Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check as races
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
+from fuzzfarm.targets.kit import life_cycle
+from fuzzfarm.targets.kit.life_cycle import Instance
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import check as races
+from fuzzfarm.targets.kit.races.plans import (
     REOPEN,
     WAIT,
     Contest,
@@ -26,7 +26,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
     Plan,
     plans,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING

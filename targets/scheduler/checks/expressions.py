@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, replaced
+from fuzzfarm.targets.kit.operations import Log, replaced
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use, story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import FakeClock
+from fuzzfarm.targets.kit import clock_use, story_scripts
+from fuzzfarm.targets.kit.clock_use import ClockUse
+from fuzzfarm.targets.kit.story_scripts import FakeClock
 from fuzzfarm.targets.scheduler.explaining.times import time_literal
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts

@@ -6,9 +6,9 @@ import functools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.operations import Log, Operation, can_replay
+from fuzzfarm.targets.kit.races.oracle import Race
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.scheduler.checks import expressions, rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
 from fuzzfarm.targets.scheduler.explaining import races, writing

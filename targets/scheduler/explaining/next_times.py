@@ -6,8 +6,8 @@ import datetime
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit import story_scripts
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
 from fuzzfarm.targets.scheduler.checks.due.model import slots
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes

@@ -8,11 +8,11 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use
-from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit import clock_use
+from fuzzfarm.targets.kit.clock_use import ClockUse
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.story_scripts import raising_line
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks.due.steps import due_time
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import explaining
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import REOPEN, WAIT, Operations
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import explaining
+from fuzzfarm.targets.kit.races.oracle import Race
+from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Operations
 from fuzzfarm.targets.scheduler.checks import concurrent
 from fuzzfarm.targets.scheduler.explaining.endings import Ending
 from fuzzfarm.targets.scheduler.explaining.runs import RunsWriter

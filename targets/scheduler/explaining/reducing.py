@@ -12,7 +12,7 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
+from fuzzfarm.targets.kit.operations import (
     Operation,
     Reduction,
     replaced,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
 from fuzzfarm.targets.scheduler.explaining.calls import CallWriter, name_in
 from fuzzfarm.targets.scheduler.explaining.endings import Ending

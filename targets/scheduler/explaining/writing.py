@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Sequence
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation, can_replay
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import Story
+from fuzzfarm.targets.kit import story_scripts
+from fuzzfarm.targets.kit.operations import Operation, can_replay
+from fuzzfarm.targets.kit.story_scripts import Story
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.explaining.calls import IMPORTS, CallWriter
 from fuzzfarm.targets.scheduler.explaining.clocks import clock_for

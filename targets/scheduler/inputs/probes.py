@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import replaced
+from fuzzfarm.targets.kit.operations import replaced
 from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import END_S, seconds_of, text_of
 from fuzzfarm.targets.scheduler.inputs.start_times import ZONES

@@ -14,18 +14,18 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+from fuzzfarm.targets.kit import (
     accidents,
     guesses,
     life_cycle,
     sample_sessions,
     uncalled_methods,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
+from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.guesses import Basis, Question
+from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
+from fuzzfarm.targets.kit.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Features, NextTime, Parts, Trait

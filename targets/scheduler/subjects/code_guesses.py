@@ -7,8 +7,8 @@ import functools
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, guesses, sample_sessions
-from fuzzfarm.targets.frontends.pyfunction.as_subject.guesses import Basis, Question
+from fuzzfarm.targets.kit import accidents, guesses, sample_sessions
+from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method

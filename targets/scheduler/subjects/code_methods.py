@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.kit import binding
+from fuzzfarm.targets.kit.binding import Binding, Role
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
 from fuzzfarm.targets.support import signatures

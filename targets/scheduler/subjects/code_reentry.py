@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.toolkit.world.surroundings import namespace_of
 
 _THREAD_LOCK: Final = type(threading.Lock())

@@ -10,12 +10,12 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import (
+from fuzzfarm.targets.kit import (
     life_cycle,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.kit.sampling import MisfitError, Sampler
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
 from fuzzfarm.targets.scheduler.subjects import program

@@ -10,10 +10,10 @@ import inspect
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance, LifeCycle
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks.due.failing_jobs import JobError, is_job_error
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Run

@@ -9,7 +9,7 @@ import zoneinfo
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding
+from fuzzfarm.targets.kit.binding import Binding
 
 
 class Form(enum.Enum):

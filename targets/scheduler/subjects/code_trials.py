@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Location
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.kit.life_cycle import Location
+from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.scheduler.inputs import examples
 from fuzzfarm.targets.scheduler.inputs.probes import Probe
 from fuzzfarm.targets.scheduler.interface import SYNTAX, Behavior, Parts

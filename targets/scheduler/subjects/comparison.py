@@ -9,9 +9,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison, Step
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.clock_use import ClockUse
+from fuzzfarm.targets.kit.comparing import Comparison, Step
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import expressions
 from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.explaining.calls import CallWriter

@@ -11,7 +11,7 @@ from fuzzfarm.targets.scheduler.reference.faults import planted
 from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+    from fuzzfarm.targets.kit.timeline import Timeline
 
 
 class Reference:

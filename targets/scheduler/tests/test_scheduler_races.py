@@ -2,9 +2,9 @@
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import threads
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Plan
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import threads
+from fuzzfarm.targets.kit.races.plans import Plan
 from fuzzfarm.targets.scheduler.tests import racing, shapes
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import findings, races

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.sql.checks import needs, one_value
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.claims import MARKER

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.sql.interface import Trait
 from fuzzfarm.targets.sql.subjects.code import SAMPLES, STRING_SHAPE
 from fuzzfarm.targets.toolkit import scripts

@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
 from fuzzfarm.targets.sql.interface import Features, Implementation, Trait

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import ONLY_INPUTS, Trial, Trials
+from fuzzfarm.targets.kit.trials import ONLY_INPUTS, Trial, Trials
 from fuzzfarm.targets.sql.inputs import owed_pairs
 from fuzzfarm.targets.sql.inputs.examples import WITHOUT_VALUES
 from fuzzfarm.targets.sql.inputs.promised_pairs import MALFORMED, PAIRS

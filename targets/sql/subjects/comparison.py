@@ -9,7 +9,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.sql.checks.total import DEAR_BYTES
 from fuzzfarm.targets.sql.explaining.simpler_statements import (
     is_portable,

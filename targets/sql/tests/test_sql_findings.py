@@ -6,7 +6,7 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
+from fuzzfarm.targets.kit import acceptance
 from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.explaining import validity
 from fuzzfarm.targets.sql.inputs import owed_pairs, promised_pairs

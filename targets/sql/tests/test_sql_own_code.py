@@ -8,7 +8,7 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import sampling
+from fuzzfarm.targets.kit import sampling
 from fuzzfarm.targets.sql.checks import literals
 from fuzzfarm.targets.sql.reference import proxy_normalizer
 from fuzzfarm.targets.support.errors import FarmError

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.wasm.explaining import layout, result_paths
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader

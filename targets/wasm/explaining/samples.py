@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import io
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Explanation

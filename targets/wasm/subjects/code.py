@@ -9,8 +9,8 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown

@@ -8,8 +8,8 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import ENOUGH_INPUTS
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import ONLY_INPUTS, Trial, Trials
+from fuzzfarm.targets.kit.feature_trials import ENOUGH_INPUTS
+from fuzzfarm.targets.kit.trials import ONLY_INPUTS, Trial, Trials
 from fuzzfarm.targets.toolkit import features, rules
 from fuzzfarm.targets.wasm.checks.load import check, verdict
 from fuzzfarm.targets.wasm.inputs.examples import valid_examples

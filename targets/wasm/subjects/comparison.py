@@ -9,7 +9,7 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.toolkit import drawing, features
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.token_mutations import Words

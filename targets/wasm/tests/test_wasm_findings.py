@@ -8,7 +8,7 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
+from fuzzfarm.targets.kit import acceptance
 from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.rules import Severity

@@ -8,13 +8,13 @@ import random
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues, describe
 from fuzzfarm.targets.gossip.checks.machine.node_errors import NodeErrors
 from fuzzfarm.targets.gossip.checks.wording import KEY_DIFFERS, STRANGER_JOINS, violation
 from fuzzfarm.targets.gossip.inputs import damage
 from fuzzfarm.targets.gossip.interface import OWNED, STRANGER, Implementation, SimulatedMember
+from fuzzfarm.targets.kit.operations import Log
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.rules import Rule, depends_on

@@ -16,9 +16,9 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import rejections
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
-from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
 from fuzzfarm.targets.gossip.interface import STRANGER, Envelope, content_of
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.story_scripts import raising_line
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.outcomes import of_exception

@@ -9,10 +9,10 @@ from typing import Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check as races
-from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
+from fuzzfarm.targets.kit.life_cycle import Instance
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import check as races
+from fuzzfarm.targets.kit.races.plans import (
     REOPEN,
     WAIT,
     Contest,
@@ -20,7 +20,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
     Plan,
     plans,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
 

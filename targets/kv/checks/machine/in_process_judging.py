@@ -9,7 +9,7 @@ import struct
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
+from fuzzfarm.targets.kit.operations import Log
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (

@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.mysql.checks import rules, scan
 from fuzzfarm.targets.mysql.checks.answers import ANYTHING, MALFORMED
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer

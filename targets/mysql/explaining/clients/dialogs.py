@@ -10,7 +10,7 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.mysql.checks import expected_values, packets, roundtrip, rules, scan, split
 from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer

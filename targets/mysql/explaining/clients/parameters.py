@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.mysql.checks import escape, rules
 from fuzzfarm.targets.mysql.checks.client_session import Refused
 from fuzzfarm.targets.mysql.checks.escape import Misescaped

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.mysql.checks import rogue
 from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Session
 from fuzzfarm.targets.mysql.checks.servers import hostile

@@ -9,8 +9,8 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.operations import Log
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected

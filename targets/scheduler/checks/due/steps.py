@@ -8,8 +8,8 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.operations import Log, Operation
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.failing_jobs import is_job_error
 from fuzzfarm.targets.scheduler.checks.due.intervals import IntervalJob

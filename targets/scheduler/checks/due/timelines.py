@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.interface import Behavior, Parts
 
 

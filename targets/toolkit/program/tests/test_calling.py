@@ -7,7 +7,7 @@ import time
 import psutil
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import BEGIN_S, Timeline
+from fuzzfarm.targets.kit.timeline import BEGIN_S, Timeline
 from fuzzfarm.targets.kv.subjects.program import INTERFACES
 from fuzzfarm.targets.scheduler.subjects import program as scheduler_program
 from fuzzfarm.targets.support import effort

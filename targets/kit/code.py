@@ -1,0 +1,210 @@
+"""The user's function or class in a worker, with the rules that recognize its rejections."""
+
+from __future__ import annotations
+
+import inspect
+import linecache
+import pkgutil
+import re
+import tracemalloc
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Protocol, TypeVar
+
+from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
+from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.kit import acceptance, binding
+from fuzzfarm.targets.support import signatures
+from fuzzfarm.targets.support.call_labels import labelled, of_callable
+from fuzzfarm.targets.toolkit import awaiting, calls, caveats, features
+from fuzzfarm.targets.toolkit.calls import Call, Ending
+from fuzzfarm.targets.toolkit.contracts import Contract, method_names
+from fuzzfarm.targets.toolkit.remarks import Rejection
+from fuzzfarm.targets.toolkit.results import RejectionError
+
+T = TypeVar("T")
+
+
+class VirtualTime(Protocol):
+    """The simulated surroundings in which a call runs."""
+
+    @property
+    def elapsed_s(self) -> float:
+        """The virtual seconds since the test case began."""
+
+    def run(self, function: Callable[..., Any], *arguments: object) -> Any:
+        """Call a function, and return its result."""
+
+
+class Code:
+    """The callable that a `code://` subject names."""
+
+    def __init__(self, record: Mapping[str, Any]) -> None:
+        """Import the code. Raise FarmError if an allowed error is no exception class."""
+        settings = FunctionSettings.of(record)
+        preparation.set_up(settings.project, settings.django, settings.conftests)
+        self.name = Name(settings.module, settings.qualname)
+        self.modules = tuple(settings.own)
+        self.contract = Contract.of(record)
+        self.methods = method_names(record)
+        """The method that the settings name for an operation. An empty name leaves it out."""
+        # An exported test has a copy of this code, which `Callee` would make much longer.
+        holder, _, self._attribute = str(self.name).rpartition(".")
+        self.function: Any = pkgutil.resolve_name(str(self.name))
+        self.owner: Any = None
+        """The class whose instance the method needs, or None."""
+        if "." in settings.qualname:
+            owner = pkgutil.resolve_name(holder)
+            self.owner = owner if callee.needs_instance(owner, self._attribute) else None
+        self.allow = tuple(settings.allow)
+        self.only_allow = tuple(settings.only_allow)
+        self._rules = rejections.Rejections(self, settings.own, settings.allow, settings.only_allow)
+
+    def features(self, kind: type[T]) -> T:
+        """Return the features that the user has declared."""
+        return features.declared(kind, self.contract.features)
+
+    def bound(self, *for_instance: object) -> Callable[..., Any]:
+        """Return the callable. A method gets a new instance, which is made from the arguments."""
+        found: Callable[..., Any] = self.function
+        if self.is_method:
+            found = getattr(self.call(self.owner, *for_instance, may_reject=False), self._attribute)
+        return found
+
+    @property
+    def is_method(self) -> bool:
+        """Whether the code is a method that needs an instance."""
+        return self.owner is not None
+
+    @property
+    def hints(self) -> dict[str, str]:
+        """The type hints as text, including those of the constructor of a method's class."""
+        functions = [self.owner.__init__, self.function] if self.is_method else [self.function]
+        found = (signatures.annotations_of(function) for function in functions)
+        return {name: str(hint) for hints in found for name, hint in hints.items()}
+
+    def hints_of_required(self, operation: str) -> list[str]:
+        """Return the type hints of an operation's required parameters, if it is the code's own."""
+        is_class = inspect.isclass(self.function)
+        function: Any = self.function
+        if is_class:
+            function = getattr(self.function, operation, None)
+        if getattr(function, "__name__", "") != operation:
+            return []
+        takes_self = is_class or self.is_method
+        required = binding.match(function, (), leading=1 if takes_self else 0).unknown
+        hints = signatures.annotations_of(function)
+        return [str(hints.get(name, "")) for name in required]
+
+    @property
+    def is_asynchronous(self) -> bool:
+        """Whether the code is a coroutine function or an asynchronous generator."""
+        function = self.function
+        return inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+
+    def call(
+        self,
+        function: Callable[..., Any],
+        *arguments: object,
+        time: VirtualTime | None = None,
+        may_reject: bool = True,
+    ) -> Any:
+        """Call a part of the code, and await its result. Every call of an adapter comes here.
+
+        Raise RejectionError if it rejects the input. Any other exception is a crash, and passes.
+        """
+        call = None
+        is_awaited = False
+        for listener in calls.listeners:
+            listener(Call.of(function, arguments, None))
+        # A record keeps the arguments alive, which would add to a measured peak of memory.
+        if calls.recordings and not tracemalloc.is_tracing():
+            time_s = None if time is None else time.elapsed_s
+            call = Call.of(function, arguments, time_s)
+        if time is not None:
+            arguments = (function, *arguments)
+            function = time.run
+        try:
+            result = labelled(callee.applied, of_callable(function))(function, arguments)
+            if may_reject and inspect.isawaitable(result):
+                is_awaited = True
+                result = awaiting.made(result)
+        except Exception as error:  # all but rejections are raised again
+            rejection = self.rejection(error) if may_reject else None
+            if call is not None:
+                ending = Ending.EXCEPTION if rejection is None else Ending.REJECTION
+                calls.recordings[-1].append(call.ended(ending, error, is_awaited=is_awaited))
+            if rejection is None:
+                raise
+            # The rejection is cached for its statement, and has the message of an earlier input.
+            raise RejectionError(error, rejections.brief_message(error)) from error
+        if call is not None:
+            calls.recordings[-1].append(call.ended(Ending.RESULT, result, is_awaited=is_awaited))
+        return result
+
+    def rejection(self, error: Exception) -> Rejection | None:
+        """Return the rejection that an exception amounts to, or None if it is an accident."""
+        rejection = self._rules.verdict(error)
+        if rejection is None and self._is_from_extension(error):
+            rejection = rejections.rejection_of(error, rejections.NATIVE)
+        if rejection is not None and rejection.rule == rejections.ALLOWED:
+            caveats.add(caveats.Kind.ALLOWED_ERROR, rejection.exception)
+        return rejection
+
+    def _is_from_extension(self, error: Exception) -> bool:
+        """Return whether a compiled function under test has raised a ValueError in an adapter.
+
+        Such a function has no frame, so the line that calls it is the only evidence.
+        """
+        entry = rejections.innermost(error)
+        frame = entry.tb_frame
+        is_in_adapter = frame.f_globals.get("__name__") == self.name.module
+        if self._rules.is_exclusive or type(error) is not ValueError or not is_in_adapter:
+            return False
+        line = linecache.getline(frame.f_code.co_filename, entry.tb_lineno)
+        for dotted in re.findall(r"([\w.]+)\(", line):
+            first, *attributes = dotted.split(".")
+            called = frame.f_globals.get(first)
+            for attribute in attributes:
+                called = inspect.getattr_static(called, attribute, None)
+            if inspect.isbuiltin(called) and self.is_own(called.__module__):
+                return True
+        return False
+
+    def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
+        """Return the sentences that end the message about code which fits none of the shapes."""
+        return (
+            f"The target takes {'; or '.join(shapes)}. For any other shape, `fuzz new {target}` "
+            "writes an adapter"
+        )
+
+    def expect_stream(self, chunks: Sequence[bytes]) -> None:
+        """Announce that a new object is about to get these chunks. Python code needs no notice."""
+
+    def release(self, parser: object) -> None:
+        """Free an object that has no life cycle. In Python, that happens by itself."""
+
+    def end_samples(self) -> None:
+        """Raise FarmError if the samples have shown that the code cannot be called at all."""
+
+    def is_own(self, module: object) -> bool:
+        """Return whether the module with this name is under test."""
+        return f"{module}.".startswith(tuple(f"{name}." for name in self.modules))
+
+    def __call__(self, *arguments: object) -> Any:
+        """Call the code itself, like `call`."""
+        return self.call(self.bound(), *arguments)
+
+    def note_rejection(self, argument: object, rejection: object = acceptance.NO_RESULT) -> None:
+        """Record that the code has rejected an input. Raise Violation if it must accept that."""
+        acceptance.note_rejection(self.contract, argument, str(rejection))
+
+    def missing_method(self) -> str:
+        """Return the advice to name a method if the code is a class without `feed`, or else ""."""
+        if not inspect.isclass(self.function) or hasattr(self.function, "feed"):
+            return ""
+        routines = inspect.getmembers_static(self.function, inspect.isroutine)
+        methods = [name for name, _ in routines if not name.startswith("_")]
+        if not methods:
+            return ""
+        return f"it is a class, so name one of its methods, as in {self.name}.{methods[0]}"
