@@ -261,7 +261,7 @@ def test_missing_results_never_favour_the_farm() -> None:
         (["fuzz", "--output", "fuzz/fuzz_one.py"], "add --resume"),
         (["fuzz", "--output", "fuzz/fuzz_one.py", "--resume"], "is not a results file"),
         (["fuzz", "--farm", "empty"], "is no checkout"),
-        (["fuzz", "--without", "a b"], "is no list of names"),
+        (["fuzz", "--without", "odd text;words"], "is no list of names"),
         (["fuzz", "--rerun", "farm"], "add --output"),
         (["fuzz", "--rerun", "other"], "matches no tool"),
     ],

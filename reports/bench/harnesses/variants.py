@@ -60,7 +60,7 @@ def _other(path: pathlib.Path) -> Variant:
 
 
 def _reduced(names: str) -> Variant:
-    if not re.fullmatch(r"[\w-]+(,[\w-]+)*", names):
+    if not re.fullmatch(r"\w[\w -]*(,\w[\w -]*)*", names):
         raise FarmError(f"--without {names!r} is no list of names: separate the names by commas")
     without = ",".join(sorted(set(names.split(","))))
     return Variant(f"{FARM}-without-{without}", without=without)
