@@ -26,7 +26,7 @@ from fuzzfarm.harness.failures.statement import failing, literal, raises
 from fuzzfarm.harness.failures.suppressed import suppressed_by
 from fuzzfarm.targets.support.private_copies import usual_module
 from fuzzfarm.targets.toolkit import trial_evidence
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
 MAX_FRAMES = 200
 """The maximum frames stored per exception.
@@ -250,12 +250,6 @@ def _frame(record: dict[str, Any]) -> Frame:
 
 ENDLESS_IN = ", in "
 """The separator in a hang's message that precedes the name of the hanging function."""
-
-
-class Hang(BaseException):
-    """The exception that the watchdog raises in the main thread when an execution exceeds its time
-    limit.
-    """
 
 
 def qualified(cls: type) -> str:

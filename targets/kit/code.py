@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import builtins
+import dis
 import inspect
-import linecache
 import pkgutil
-import re
+import sys
 import tracemalloc
 from collections.abc import Callable, Mapping, Sequence
+from types import TracebackType
 from typing import Any, Protocol, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
@@ -151,25 +153,36 @@ class Code:
             caveats.add(caveats.Kind.ALLOWED_ERROR, rejection.exception)
         return rejection
 
-    def _is_from_extension(self, error: Exception) -> bool:
-        """Return whether a compiled function under test has raised a ValueError in an adapter.
+    def deliberate_errors(self) -> tuple[Sequence[str], Sequence[type]]:
+        """Return the packages whose own errors are rejections, and the other such classes."""
+        rules = self._rules
+        if rules.is_exclusive:
+            return (), rules.allowed
+        named = (getattr(builtins, name, None) for name in sorted(rules.documented))
+        classes = [*rules.allowed, *filter(rejections.is_exception, named)]
+        adapter = vars(sys.modules[self.name.module])
+        if any(map(self._is_compiled, (self.function, *adapter.values()))):
+            classes.append(ValueError)  # compiled code has no `raise` statement to observe
+        return [name for name in rules.packages if name in sys.modules], classes
 
-        Such a function has no frame, so the line that calls it is the only evidence.
-        """
+    def _is_compiled(self, thing: object) -> bool:
+        """Return whether something is a compiled function or module under test."""
+        if inspect.ismodule(thing):
+            return self.is_own(thing.__name__) and any(
+                map(self._is_compiled_function, vars(thing).values())
+            )
+        return self._is_compiled_function(thing)
+
+    def _is_compiled_function(self, thing: object) -> bool:
+        return inspect.isbuiltin(thing) and self.is_own(thing.__module__)
+
+    def _is_from_extension(self, error: Exception) -> bool:
+        """Return whether a compiled function under test has raised a ValueError in an adapter."""
         entry = rejections.innermost(error)
-        frame = entry.tb_frame
-        is_in_adapter = frame.f_globals.get("__name__") == self.name.module
+        is_in_adapter = entry.tb_frame.f_globals.get("__name__") == self.name.module
         if self._rules.is_exclusive or type(error) is not ValueError or not is_in_adapter:
             return False
-        line = linecache.getline(frame.f_code.co_filename, entry.tb_lineno)
-        for dotted in re.findall(r"([\w.]+)\(", line):
-            first, *attributes = dotted.split(".")
-            called = frame.f_globals.get(first)
-            for attribute in attributes:
-                called = inspect.getattr_static(called, attribute, None)
-            if inspect.isbuiltin(called) and self.is_own(called.__module__):
-                return True
-        return False
+        return self._is_compiled_function(_called_at(entry))
 
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
         """Return the sentences that end the message about code which fits none of the shapes."""
@@ -208,3 +221,30 @@ class Code:
         if not methods:
             return ""
         return f"it is a class, so name one of its methods, as in {self.name}.{methods[0]}"
+
+
+def _called_at(entry: TracebackType) -> object:
+    """Return the function that the failed instruction has called, if it has a dotted name.
+
+    A compiled function has no frame. Its name is loaded by the instructions whose source begins
+    where that of the call does.
+    """
+    frame = entry.tb_frame
+    instructions = [*dis.get_instructions(frame.f_code)]
+    *earlier, failed = (each for each in instructions if each.offset <= entry.tb_lasti)
+    if "CALL" not in failed.opname:
+        return None
+    called: object = None
+    for instruction in earlier:
+        if _start_of(instruction) != _start_of(failed):
+            continue
+        if instruction.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            called = inspect.getattr_static(called, instruction.argval, None)
+        elif instruction.opname.startswith("LOAD_") and isinstance(instruction.argval, str):
+            called = {**frame.f_globals, **frame.f_locals}.get(instruction.argval)
+    return called
+
+
+def _start_of(instruction: dis.Instruction) -> tuple[int | None, int | None]:
+    positions = instruction.positions or dis.Positions()
+    return positions.lineno, positions.col_offset

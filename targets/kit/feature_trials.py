@@ -233,7 +233,7 @@ def _counterexample(error: Exception, case: TriedCase) -> str:
         if is_machine:  # its other nodes or timers may go on after the call that has failed
             calls = [call for call in calls if call.ending is Ending.EXCEPTION]
         return calls[-1].brief() if calls else shown(error)
-    summary = error.summary.split(": ", 1)[-1]  # without the name of the check
+    summary = error.symptom
     whole = " ".join((summary + str(error).removeprefix(error.summary)).split())
     # The details of a machine describe its history, which its last call alone would not show.
     has_evidence = any(sign in error.detail for sign in "'\"0123456789")

@@ -80,14 +80,18 @@ class LifeCycle:
             return functools.partial(make, value)
         return functools.partial(make, **{self.parameter.name: value})
 
+    def spelled_path(self, folder: str) -> str:
+        """Return the expression for the path, given that for a `pathlib.Path` of its folder."""
+        path = folder
+        if self.location is Location.FILE:
+            path = f'{folder} / "{FILE_NAME}"'
+        return path if self.takes_path_object else f"str({path})"
+
     def spelled_arguments(self, folder: str = "tmp_path") -> list[str]:
         """Return the path as an argument in a script, given the name of a `pathlib.Path`."""
         if self.parameter is None:
             return []
-        path = folder
-        if self.location is Location.FILE:
-            path = f'{folder} / "{FILE_NAME}"'
-        value = path if self.takes_path_object else f"str({path})"
+        value = self.spelled_path(folder)
         if self.parameter.kind is self.parameter.POSITIONAL_ONLY:
             return [value]
         return [f"{self.parameter.name}={value}"]

@@ -60,6 +60,10 @@ class ProgramCode(Code):
             return None
         return Rejection(type(error).__name__, "", rejections.OWN, rejections.brief_message(error))
 
+    def deliberate_errors(self) -> tuple[Sequence[str], Sequence[type]]:
+        """Return the class with which the stand-in passes a rejection on."""
+        return (), (InputError,)
+
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
         """Return the task of a function, or else the page that lists those of all methods."""
         del target, shapes

@@ -22,7 +22,7 @@ from fuzzfarm.targets.kit.readers import (
     Reader,
     Sample,
 )
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Script, Setting, Step
 
@@ -32,7 +32,7 @@ MOST_STEPS: Final = 12
 
 def is_repeatable(error: BaseException) -> bool:
     """Return whether the input that has caused an error can safely be read again."""
-    return type(error).__name__ != "Hang" and not isinstance(error, MemoryError)
+    return same_failure.can_repeat(error)
 
 
 class ReaderScripts:

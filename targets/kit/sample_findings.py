@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.kit import transcripts
+from fuzzfarm.targets.kit import transcripts, writing
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.toolkit import scripts
@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.outcomes import of_value
+from fuzzfarm.targets.toolkit.owed import Avoids
 from fuzzfarm.targets.toolkit.references import load
 
 
@@ -65,7 +66,7 @@ def _script(code: Code, broken: BrokenSampleError) -> scripts.Script | None:
     *earlier, call = written[-1].code
     imports = [line for line in earlier if line.startswith(("import ", "from "))]
     others = [line for line in earlier if line not in imports]
-    setting = scripts.Setting(imports, _statements(others))
+    setting = scripts.Setting(imports, others)
     last = broken.calls[-1]
     if isinstance(broken.failure, ProcessEndedError):  # running the calls would end this process
         script = setting.script([call], [call])
@@ -73,19 +74,7 @@ def _script(code: Code, broken: BrokenSampleError) -> scripts.Script | None:
         return dataclasses.replace(script, session=session, is_recorded=True)
     if last.ending is not Ending.RESULT:
         return setting.script([call], [call])
-    wrong = of_value(last.value)
-    return scripts.asserting(setting, {"result": call}, f"repr(result) != {literal(wrong)}")
-
-
-def _statements(lines: list[str]) -> list[str]:
-    """Join each block of lines into one statement."""
-    statements: list[str] = []
-    for line in lines:
-        if line.startswith(" "):
-            statements[-1] += f"\n{line}"
-        else:
-            statements.append(line)
-    return statements
+    return writing.script(setting, f"repr({call})", Avoids(of_value(last.value)), shown=[call])
 
 
 EXPLAINER: Final = Explainer(assess, explain)

@@ -2,106 +2,80 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import inspect
-import re
 import time
-from collections.abc import AsyncIterable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter
+from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import LifeCycle
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.calls import BRIEF_VALUE, Call, Ending, without_addresses
-from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import shown
+from fuzzfarm.targets.toolkit.owed import Source
 
-
-async def collected(items: AsyncIterable[object]) -> list[object]:
-    """Return the items of an asynchronous iterator, as `list` does for any other."""
-    return [item async for item in items]
-
-
-_READINGS: Final[dict[object, str]] = {list: "list({})", collected: "[item async for item in {}]"}
-_MODULES: Final = ("asyncio", "datetime", "pathlib", "tempfile", "time", "zoneinfo")
 _NEW_FOLDER: Final = "pathlib.Path(tempfile.mkdtemp())"
+
+
+class _SampleWriter(CallWriter):
+    """A writer for the callbacks and clocks that samples pass."""
+
+    def value(self, value: object) -> str:
+        """Return the expression for an argument."""
+        if value is time.time:
+            return "time.time"
+        if not callable(value):
+            return super().value(value)
+        if inspect.iscoroutinefunction(value):
+            return 'lambda *_: asyncio.to_thread(print, "the job runs")'
+        if inspect.signature(value).parameters:
+            return 'lambda *_: print("the job runs")'
+        now = value()  # only a clock takes no argument
+        if isinstance(now, datetime.datetime):
+            return f"lambda: datetime.datetime.now({now.tzinfo!r})"
+        return "time.time"
 
 
 def written(life: LifeCycle, variable: str, made: Sequence[Call]) -> list[str]:
     """Return the lines of a doctest. The first call makes the instance `variable`, if any."""
-    code = life.code
-    spelling = Spelling.of(code)
+    writer = _SampleWriter(life.code, awaiting=Awaiting.AWAIT)
     first, *others = made
-    name = spelling.qualname
-    if first.function is code.owner:
-        name, _, _ = name.rpartition(".")
-    elif code.is_method:  # the method is a factory, and its own instance needs no arguments
-        name = spelling.bound()
-    creation = _awaited(first, f"{name}({_arguments(first, life)})")
+    creation = writer.expression(_in_new_folder(first, life))
     steps = [(creation, _answer(first))]
     if variable and first.ending is Ending.RESULT:
         steps = [(f"{variable} = {creation}", "")]
     now_s = None
-    for call in others:
-        if call.function in (list, collected):
-            iterator, _ = steps.pop()
-            steps.append((_READINGS[call.function].format(iterator), _answer(call)))
-            continue
+    for code, call in writer.written(others, receiver=variable):
         if now_s is not None and call.time_s is not None and call.time_s > now_s:
-            sleep = "asyncio.sleep" if inspect.iscoroutinefunction(call.function) else "time.sleep"
-            steps.append((_awaited(call, f"{sleep}({call.time_s - now_s:g})"), ""))
+            is_async = inspect.iscoroutinefunction(call.function)
+            sleep = "await asyncio.sleep" if is_async else "time.sleep"
+            steps.append((f"{sleep}({call.time_s - now_s:g})", ""))
         now_s = call.time_s
-        method = f"{variable}.{_method_name(call, first.value)}"
-        steps.append((_awaited(call, f"{method}({_arguments(call)})"), _answer(call)))
-    statements = " ".join(statement for statement, _ in steps)
-    modules = [name for name in _MODULES if re.search(rf"(?<![\w.]){name}\.", statements)]
-    imports = [f"import {', '.join(modules)}"] if modules else []
-    return _lines([("; ".join([*imports, spelling.imports[-1]]), ""), *steps])
+        steps.append((code, _answer(call)))
+    codes = scripts.without_aliases([*writer.spelling.imports, *(code for code, _ in steps)])
+    if modules := scripts.standard_modules(codes):
+        codes[0] = f"import {', '.join(modules)}; {codes[0]}"
+    return _lines(zip(codes, ["", *(answer for _, answer in steps)], strict=True))
 
 
-def on_existing(variable: str, made: Sequence[Call]) -> list[str]:
+def on_existing(code: Code, variable: str, made: Sequence[Call]) -> list[str]:
     """Return the lines for calls to an instance that only a simulated cluster can make."""
-    return _lines(
-        (f"{variable}.{call.operation}({_arguments(call)})", _answer(call)) for call in made
-    )
+    found = _SampleWriter(code, awaiting=Awaiting.AWAIT).written(made, receiver=variable)
+    return _lines((source, _answer(call)) for source, call in found)
 
 
-def _awaited(call: Call, expression: str) -> str:
-    return f"await {expression}" if inspect.iscoroutinefunction(call.function) else expression
-
-
-def _method_name(call: Call, instance: object) -> str:
-    """Return the attribute for a method, whose `__name__` an alias or a decorator may change."""
-    function = getattr(call.function, "__func__", call.function)
-    names = (call.operation, *dir(type(instance)))
-    same = (name for name in names if inspect.getattr_static(instance, name, None) is function)
-    return next(same, call.operation)
-
-
-def _arguments(call: Call, life: LifeCycle | None = None) -> str:
-    """Return the arguments of a call. With `life`, the path among them is a new folder."""
-    arguments = [*map(_value, call.arguments)]
-    keywords = {name: _value(value) for name, value in call.keywords.items()}
-    path: list[str] = []
-    if life is not None and life.parameter is not None:
-        path = life.spelled_arguments(_NEW_FOLDER)
-        if keywords.pop(life.parameter.name, None) is None:
-            arguments = arguments[:-1]
-    return ", ".join([*arguments, *path, *(f"{name}={text}" for name, text in keywords.items())])
-
-
-def _value(value: object) -> str:
-    if value is time.time:
-        return "time.time"
-    if not callable(value):
-        return literal(value)
-    if inspect.iscoroutinefunction(value):
-        return 'lambda *_: asyncio.to_thread(print, "the job runs")'
-    if inspect.signature(value).parameters:
-        return 'lambda *_: print("the job runs")'
-    now = value()  # only a clock takes no argument
-    if isinstance(now, datetime.datetime):
-        return f"lambda: datetime.datetime.now({now.tzinfo!r})"
-    return "time.time"
+def _in_new_folder(creation: Call, life: LifeCycle) -> Call:
+    """Return the call of a constructor with a new folder in place of the sample's."""
+    if life.parameter is None:
+        return creation
+    path = Source(life.spelled_path(_NEW_FOLDER))
+    if life.parameter.name in creation.keywords:
+        keywords = {**creation.keywords, life.parameter.name: path}
+        return dataclasses.replace(creation, keywords=keywords)
+    return dataclasses.replace(creation, arguments=(*creation.arguments[:-1], path))
 
 
 def _answer(call: Call) -> str:

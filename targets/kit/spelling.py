@@ -1,60 +1,91 @@
-"""Writes calls to the user's function or class as Python."""
+"""Names the code under test in a script, and states which of its errors are deliberate."""
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.value_code import class_name
 from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.scripts import ALIAS, UNLESS_REJECTED, Setting
 
-_NAMES_IN_SCRIPTS: Final = frozenset(
-    (
-        *("again", "buffer", "count", "data", "digest", "file", "first", "label", "module", "now"),
-        *("packet", "packets", "parser", "plain", "reader", "result", "root", "scheduler"),
-        *("second", "seconds", "size", "start", "store", "stream", "value", "values"),
-        *("asyncio", "collect", "contextlib", "io", "os", "re", "signal", "time", "Socket"),
-    )
-)
+# This restates `rejections.Rejections` for a test, which must run without fuzzfarm.
+_UNLESS_REJECTED: Final = '''\
+@contextlib.contextmanager
+def unless_rejected():
+    """Accept an error that is raised on purpose, but no accident."""
+    try:
+        yield{allowed}
+    except Exception as error:
+        last = error.__traceback__
+        while last.tb_next:
+            last = last.tb_next
+        raiser = last.tb_frame.f_globals["__name__"].partition(".")[0]
+        definer = type(error).__module__.partition(".")[0]
+        is_raise = last.tb_frame.f_code.co_code[last.tb_lasti] == dis.opmap["RAISE_VARARGS"]
+        is_own = definer in {own} or (raiser in {own} and is_raise)
+        is_for_input = isinstance(error, ValueError) or definer not in sys.stdlib_module_names
+        if isinstance(error, AssertionError) or not (is_own or definer == raiser and is_for_input):
+            raise'''
+
+
+def rejecting(packages: Iterable[str] = (), classes: Iterable[type] = ()) -> Setting:
+    """Return a setting in which some classes are rejections, and the errors of some packages."""
+    imports: list[str] = []
+    names = ", ".join(class_name(kind, imports) for kind in dict.fromkeys(classes))
+    own = sorted({name.partition(".")[0] for name in packages})
+    if not own:
+        return Setting(imports, rejecting=f"contextlib.suppress({names})")
+    allowed = f"\n    except ({names},):\n        pass" if names else ""
+    helper = _UNLESS_REJECTED.format(allowed=allowed, own=literal(own))
+    return Setting(imports, definitions=[helper], rejecting=UNLESS_REJECTED)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Spelling:
     """The way in which a script names the user's code."""
 
-    module: str
-    defined_as: str
-    """The qualified name in that module."""
-    is_method: bool
-    """Whether the code is a method that needs an instance."""
+    code: Code
     is_awaited: bool
 
     @classmethod
     def of(cls, code: Code, made: Iterable[Call] = ()) -> Spelling:
         """Return the spelling. Recorded calls reveal a coroutine function that is decorated."""
-        is_awaited = code.is_asynchronous or any(call.is_awaited for call in made)
-        return cls(code.name.module, code.name.qualname, code.is_method, is_awaited)
+        return cls(code, code.is_asynchronous or any(call.is_awaited for call in made))
 
     @property
     def qualname(self) -> str:
-        """The name of the code in a script, which none of the script's own names may hide."""
-        is_hidden = self.defined_as.partition(".")[0] in _NAMES_IN_SCRIPTS
-        return f"tested_{self.defined_as}" if is_hidden else self.defined_as
+        """The name of the code in a script. `scripts.without_aliases` shortens it in the end."""
+        return f"{ALIAS}{self.code.name.qualname}"
 
     @property
     def function(self) -> str:
         """The dotted name, for the title of a finding."""
-        return f"{self.module}.{self.defined_as}"
+        return f"{self.code.name.module}.{self.code.name.qualname}"
+
+    @property
+    def is_method(self) -> bool:
+        """Whether the code is a method that needs an instance."""
+        return self.code.is_method
 
     @property
     def imports(self) -> tuple[str, ...]:
-        """The import statements that the calls may need."""
-        name, alias = (text.partition(".")[0] for text in (self.defined_as, self.qualname))
-        statement = f"from {self.module} import {name}"
-        if alias != name:
-            statement += f" as {alias}"
-        return "import asyncio", statement
+        """The statement that imports the code."""
+        name, _, _ = self.code.name.qualname.partition(".")
+        return (f"from {self.code.name.module} import {name} as {ALIAS}{name}",)
+
+    def setting(
+        self,
+        imports: Sequence[str] = (),
+        statements: Sequence[str] = (),
+        definitions: Sequence[str] = (),
+    ) -> Setting:
+        """Return the setting of a script that calls the code."""
+        deliberate = rejecting(*self.code.deliberate_errors())
+        return deliberate.extended([*self.imports, *imports], statements, definitions)
 
     def bound(self, *for_instance: str) -> str:
         """Return the callable. A method gets a new instance, which is made from the arguments."""

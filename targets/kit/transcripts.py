@@ -1,4 +1,4 @@
-"""Writes recorded calls as source code, with outcomes that another process can compare."""
+"""Writes the calls of a test case with their set-up, and outcomes that another process compares."""
 
 from __future__ import annotations
 
@@ -16,9 +16,11 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
+from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter, UnwritableError
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.comparing import Step
 from fuzzfarm.targets.kit.program_code import ProgramCode
+from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.program import errors, sessions
 from fuzzfarm.targets.toolkit.program.operations import CONSTRUCTORS
@@ -42,10 +44,6 @@ class WrittenCall(NamedTuple):
     outcome: ProgramOutcome
 
 
-class _UnwritableError(Exception):
-    """An argument or a callable has no short form in Python."""
-
-
 @dataclasses.dataclass(slots=True)
 class _Script:
     """The lines that have made an object, and have changed its state since."""
@@ -59,31 +57,26 @@ class _Script:
         self.lines += [line for line in lines if line not in self.lines]
 
 
-class _Variable(NamedTuple):
-    """An object that a script has made, and that later calls use."""
-
-    name: str
-    script: _Script
-
-
 def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
     """Yield the calls of one test case, as far as they can be written."""
     # Stepping through a list that the code has returned runs none of that code.
     own = [call for call in made if not _is_plain_iteration(call)]
     used = {id(thing) for call in own for thing in _objects_of(call)}
-    variables: dict[int, _Variable] = {}
+    writers: list[_Writer] = []
     for call in own:
-        known = [variables[key] for key in map(id, _objects_of(call)) if key in variables]
-        script = known[0].script if known else _Script()
+        known = (writer for writer in writers if any(map(writer.name_of, _objects_of(call))))
+        writer = next(known, None) or _Writer(code)
+        writers = [writer, *(other for other in writers if other is not writer)]
+        script = writer.script
         try:
-            expression = _Writer(code, script, variables).expression(call)
-        except _UnwritableError:
+            expression = writer.prepared(call)
+        except UnwritableError:
             return
         if call.function is iter and call.value is call.arguments[0]:
             continue
         if call.ending is Ending.RESULT and id(call.value) in used:
             name = "instance" if inspect.isclass(call.function) else "values"
-            variables[id(call.value)] = _Variable(name, script)
+            writer.name(call.value, name)
             script.lines.append(f"{name} = {expression}")
             continue
         if script.root:  # the folder has another path in each process
@@ -95,7 +88,16 @@ def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
             script.lines.append(expression)
         else:
             script.add_once("import contextlib")
-            script.lines += ("with contextlib.suppress(Exception):", f"    {expression}")
+            script.lines.append(scripts.block("with contextlib.suppress(Exception):", expression))
+
+
+def lines_of(code: Code, call: WrittenCall) -> list[str]:
+    """Return the lines that show a call."""
+    if isinstance(code, ProgramCode):  # it has no import
+        statements = [statement.replace(scripts.ALIAS, "") for statement in call.code]
+    else:
+        statements = scripts.without_aliases(call.code)
+    return [line for statement in statements for line in statement.splitlines()]
 
 
 def of_steps(code: Code, steps: Sequence[Step]) -> Iterator[WrittenCall]:
@@ -168,50 +170,33 @@ def _outcome(code: Code, call: Call, root: str) -> ProgramOutcome:
         return ProgramOutcome(outcomes.UNFIT)
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class _Writer:
-    """The writer of one call, which adds the set-up of its arguments to the script."""
+class _Writer(CallWriter):
+    """The writer of one script's calls, which adds the set-up of their arguments to it."""
 
-    code: Code
-    script: _Script
-    variables: dict[int, _Variable]
+    def __init__(self, code: Code) -> None:
+        super().__init__(code, awaiting=Awaiting.IN_LOOP)
+        self.script = _Script()
 
-    def expression(self, call: Call) -> str:
+    def prepared(self, call: Call) -> str:
+        """Return the expression for a call, after adding what it needs to the script."""
         given = (*call.arguments, *call.keywords.values())
         self.script.root = next(map(str, filter(_is_site, given)), self.script.root)
         if self.script.root:
             setup = "root = pathlib.Path(tempfile.mkdtemp()).resolve()"
             self.script.add_once("import pathlib", "import tempfile", setup)
-        words = [self._value(argument) for argument in call.arguments]
-        words += (f"{name}={self._value(value)}" for name, value in call.keywords.items())
-        text = f"{self._callable(call)}({', '.join(words)})"
+        if not isinstance(self.spelling.code, ProgramCode):
+            self.script.add_once(*self.spelling.imports)
+        expression = self.expression(call)
         if call.is_awaited:
             self.script.add_once(*_LOOP)
-            return f"loop.run_until_complete({text})"
-        return text
+        return expression
 
-    def _callable(self, call: Call) -> str:
-        receiver = getattr(call.function, "__self__", None)
-        if id(receiver) in self.variables:
-            return f"{self.variables[id(receiver)].name}.{call.operation}"
-        if call.function in _ITERATION:
-            return call.operation
-        name = self.code.name
-        if not isinstance(self.code, ProgramCode):
-            self.script.add_once(f"from {name.module} import {name.qualname.partition('.')[0]}")
-        if call.function == self.code.function:
-            return name.qualname
-        if call.function is self.code.owner:
-            return name.qualname.rpartition(".")[0]
-        raise _UnwritableError
-
-    def _value(self, value: Any) -> str:
-        if id(value) in self.variables:
-            return self.variables[id(value)].name
+    def value(self, value: Any) -> str:
+        """Return the expression for an argument."""
         if value is None or isinstance(value, int | float):
             return repr(value)
         if type(value) is list:
-            return f"[{', '.join(map(self._value, value))}]"
+            return f"[{', '.join(map(self.value, value))}]"
         if type(value) is datetime.datetime and type(value.tzinfo) in _PLAIN_ZONES:
             self.script.add_once("import datetime")
             return repr(value)
@@ -224,20 +209,20 @@ class _Writer:
                 self._copy_file(value)
             return self._literal(value)
         if not hasattr(value, "getvalue"):
-            raise _UnwritableError
+            raise UnwritableError
         self._open_stream(value)
-        self.variables[id(value)] = _Variable("stream", self.script)
+        self.name(value, "stream")
         return "stream"
 
     def _literal(self, value: str | bytes | bytearray) -> str:
         if len(value) > MOST_LENGTH:
-            raise _UnwritableError
+            raise UnwritableError
         self.script.data.append(repr(value))
         return repr(value)
 
     def _open_stream(self, stream: Any) -> None:
         if getattr(stream, "closed", False):
-            raise _UnwritableError
+            raise UnwritableError
         data = self._literal(stream.getvalue())
         if isinstance(stream, io.BytesIO):
             self.script.add_once("import io", f"stream = io.BytesIO({data})")

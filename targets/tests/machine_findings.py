@@ -5,11 +5,11 @@ import subprocess
 import sys
 import textwrap
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.tests import machines, own_code
 from fuzzfarm.targets.toolkit import attempts, notes, rules
 from fuzzfarm.targets.toolkit.explanations import FailedCase
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.references import load
 
 MOST_LINES = 50

@@ -14,6 +14,7 @@ from typing import Any
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import Rule
 from fuzzfarm.targets.toolkit.scripts import Script
 
@@ -45,6 +46,11 @@ class FailedCase:
     def violation(self) -> Violation | None:
         """The error, if a check has raised it. Any other error comes from the subject."""
         return self.error if isinstance(self.error, Violation) else None
+
+    @property
+    def owed(self) -> Owed | None:
+        """The right outcome of the last call, if a check has stated it."""
+        return self.error.owed if isinstance(self.error, Violation) else None
 
     @property
     def facts(self) -> object:

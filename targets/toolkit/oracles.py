@@ -1,6 +1,11 @@
-"""The exception that a check raises when its subject breaks a property."""
+"""The exceptions that end a check when its subject breaks a property, or hangs."""
 
 from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.owed import Owed
 
 KEY_NOTE = "Crash key: "
 """The beginning of the line with which a traceback shows a key that differs from the message."""
@@ -9,11 +14,17 @@ MAX_VALUE = 400
 _ABSENT = object()
 
 
+class Hang(BaseException):
+    """The exception that the watchdog raises when an execution exceeds its time limit."""
+
+
 class Violation(AssertionError):
     """The exception that a check raises when a property of its subject does not hold.
 
     `oracle` states in a few words what went wrong, and `detail` describes this occurrence.
-    `expected` and `actual` are shown on lines of their own. `facts` is for an `Explainer`.
+    `expected` and `actual` are shown on lines of their own. The name of the `check`, if given,
+    precedes the summary. `owed` is the right outcome of the last call, and `facts` has anything
+    else that an `Explainer` needs.
 
     The crash ID is made from `key`, or from `oracle` if there is no key. That text must therefore
     not contain parts of the input. To reword a violation, pass its old text as the key.
@@ -31,7 +42,7 @@ class Violation(AssertionError):
     broken: object = None
     """The name of the broken `Rule`, if there is one, the features that it needs, and the rule."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but two are optional keywords
         self,
         oracle: str,
         detail: str = "",
@@ -39,8 +50,14 @@ class Violation(AssertionError):
         key: str | None = None,
         expected: object = _ABSENT,
         actual: object = _ABSENT,
+        check: str = "",
+        owed: Owed | None = None,
         facts: object = None,
     ) -> None:
+        self.symptom = oracle
+        """The summary without the name of the check."""
+        if check:
+            oracle = f"{check}: {oracle}"
         lines = [f"{oracle}: {detail}" if detail else oracle]
         for label, value in (("expected:", expected), ("actual:  ", actual)):
             if value is not _ABSENT:
@@ -49,6 +66,7 @@ class Violation(AssertionError):
         self.oracle = oracle if key is None else key
         self.summary = oracle
         self.detail = detail
+        self.owed = owed
         self.facts = facts
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
@@ -56,7 +74,10 @@ class Violation(AssertionError):
     def extended(self, suffix: str, *, key: str | None = None) -> Violation:
         """Return a copy with `suffix` after its summary, and `key` or `suffix` after its key."""
         whole = self.oracle + (suffix if key is None else key)
-        copy = Violation(self.summary + suffix, self.detail, key=whole, facts=self.facts)
+        copy = Violation(
+            self.summary + suffix, self.detail, key=whole, owed=self.owed, facts=self.facts
+        )
+        copy.symptom = self.symptom + suffix
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)
         return copy
 

@@ -1,20 +1,31 @@
 """The Python code that shows a failure: a session to paste, and the body of a regression test.
 
 Both may use the folder `tmp_path`. A test may also use `pytest.raises` and `pytest.fail`, and
-`monkeypatch` if its script is recorded. The farm adds the imports and fixtures for these.
+`monkeypatch` if its script is recorded. The farm adds the fixtures, and imports the modules of the
+standard library whose attributes a script uses.
 """
 
 from __future__ import annotations
 
+import ast
+import builtins
 import dataclasses
 import re
+import sys
 import textwrap
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
+ALIAS: Final = "fuzzed_"
+"""The prefix that keeps the name of the code under test apart from the other names of a script."""
+UNLESS_REJECTED: Final = "unless_rejected()"
+"""The context manager that a test defines to accept deliberate exceptions."""
+_IMPORTED_AS: Final = re.compile(rf" as {ALIAS}(\w+)")
+_SEEN_BY_PYTEST: Final = ("test", "Test", "pytest", "setup", "teardown", "tmp_path", "monkeypatch")
 PATIENCE_S: Final = 10
 """The seconds after which the test of a hang fails."""
 SUSPICIOUS_SIZE: Final = 10
@@ -60,6 +71,22 @@ class Setting:
     imports: Sequence[str]
     statements: Sequence[str] = ()
     definitions: Sequence[str] = ()
+    rejecting: str = ""
+    """The context manager that swallows the deliberate exceptions. See `kit.spelling.rejecting`."""
+
+    def extended(
+        self,
+        imports: Iterable[str] = (),
+        statements: Iterable[str] = (),
+        definitions: Iterable[str] = (),
+    ) -> Setting:
+        """Return the setting with further code."""
+        return Setting(
+            (*self.imports, *imports),
+            (*self.statements, *statements),
+            (*self.definitions, *definitions),
+            self.rejecting,
+        )
 
     def script(self, calls: Sequence[str], test: Sequence[str]) -> Script:
         """Return a script whose session ends with `calls`, and whose test ends with `test`."""
@@ -95,7 +122,7 @@ def raising(setting: Setting, call: str, error: BaseException, *, may_reject: bo
 
     With `may_reject`, a fix that raises another error passes the test too.
     """
-    if type(error).__name__ == "Hang":
+    if isinstance(error, Hang):
         return _in_time(setting, call, may_reject=may_reject)
     if isinstance(error, MemoryError):
         return _in_memory(setting, call)
@@ -189,6 +216,63 @@ def recorded(script: Script, outcome: str) -> Script:
     return dataclasses.replace(
         script, session=[*earlier, Step(last.code, outcome)], is_recorded=True
     )
+
+
+def block(header: str, *body: str) -> str:
+    """Return a compound statement."""
+    return "\n".join([header, *indented(body)])
+
+
+def without_aliases(sources: Sequence[str]) -> list[str]:
+    """Give the code under test its own name, unless that means something else here or to pytest.
+
+    >>> without_aliases(["from box import digest as fuzzed_digest", "fuzzed_digest('1')"])
+    ['from box import digest', "digest('1')"]
+    """
+    aliased = _IMPORTED_AS.findall("\n".join(sources))
+    if not aliased:
+        return [*sources]
+    taken = {*vars(builtins), *names_in(sources), *bound_in(sources)}
+    plain = [*sources]
+    for name in aliased:
+        if name not in taken and not name.startswith(_SEEN_BY_PYTEST):
+            alias = re.compile(rf"\b{ALIAS}{name}\b")
+            plain = [
+                alias.sub(name, text).replace(f" {name} as {name}", f" {name}") for text in plain
+            ]
+    return plain
+
+
+def names_in(sources: Iterable[str]) -> set[str]:
+    """Return the variables that some statements read or write."""
+    return {node.id for node in _nodes(sources) if isinstance(node, ast.Name)}
+
+
+def bound_in(sources: Iterable[str]) -> set[str]:
+    """Return the names that some statements define, in any scope."""
+    names = set()
+    for node in _nodes(sources):
+        match node:
+            case ast.Name(ctx=ast.Store()):
+                names.add(node.id)
+            case ast.alias():
+                names.add(node.asname or node.name.partition(".")[0])
+            case ast.arg():
+                names.add(node.arg)
+            case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+                names.add(node.name)
+    return names
+
+
+def standard_modules(sources: Sequence[str]) -> list[str]:
+    """Return the modules of the standard library that some statements use without importing."""
+    owners = (node.value for node in _nodes(sources) if isinstance(node, ast.Attribute))
+    names = {owner.id for owner in owners if isinstance(owner, ast.Name)}
+    return sorted((names & sys.stdlib_module_names) - bound_in(sources))
+
+
+def _nodes(sources: Iterable[str]) -> Iterator[ast.AST]:
+    return (node for source in sources for node in ast.walk(ast.parse(source)))
 
 
 def indented(statements: Sequence[str]) -> list[str]:

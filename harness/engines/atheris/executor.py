@@ -10,7 +10,6 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, recent_inputs
@@ -24,6 +23,7 @@ from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 Run = Callable[[bytes, Any], object]
 SERVER_EDGES: Final = 1 << 16

@@ -29,7 +29,6 @@ from fuzzfarm.harness.engines.choices.rarity import Rarity
 from fuzzfarm.harness.engines.choices.sequences import Sequences
 from fuzzfarm.harness.engines.choices.stored_parents import StoredParents, keyed
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
@@ -39,6 +38,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
 )
 from fuzzfarm.targets.support.secrets import subject_files
 from fuzzfarm.targets.toolkit import costs, mutator_errors
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.workers.injection.steering import ProbeSteering

@@ -25,7 +25,6 @@ from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
 from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import confinement, lifecycle, uncaught_errors
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.instrumentation import late_imports, variants
@@ -35,6 +34,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.generation.fields import Field
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 REPORT_SHARE: Final = 0.05
 """The largest share of the CPU time for the reports that list the callables."""

@@ -10,7 +10,6 @@ from fuzzfarm.harness.failures.failure import (
     MAX_FRAMES,
     Failure,
     Frame,
-    Hang,
     from_death,
     from_exception,
     from_record,
@@ -18,7 +17,7 @@ from fuzzfarm.harness.failures.failure import (
     quick_key,
     to_record,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
 
 class Hostile(Exception):

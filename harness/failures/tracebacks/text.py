@@ -19,7 +19,6 @@ from fuzzfarm.harness.failures.failure import (
     TYPES,
     Failure,
     Frame,
-    Hang,
     module_of,
 )
 from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
@@ -35,7 +34,7 @@ from fuzzfarm.harness.failures.tracebacks.records import unwrapped
 from fuzzfarm.harness.failures.tracebacks.tools import as_interpreter
 from fuzzfarm.harness.failures.tracebacks.unmarked import narrowed
 from fuzzfarm.harness.failures.tracebacks.writers import of_last_writer
-from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
+from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Hang, Violation
 
 MAX_REPEATS = 20
 """The most frames created for one "[Previous line repeated …]"; enough to detect a recursion."""
@@ -66,6 +65,7 @@ _CHILD_DIED = re.compile(
 )
 _OURS = {
     **TYPES,
+    "fuzzfarm.harness.failures.failure.Hang": "Hang",
     "fuzzfarm.targets.oracles.Violation": "Violation",
     **{f"{kind.__module__}.{kind.__name__}": kind.__name__ for kind in (Hang, Violation)},
 }

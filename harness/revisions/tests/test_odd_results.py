@@ -49,7 +49,9 @@ def parse(_data):
 def outcome_of(value):
     """Return the outcome of a call as the process that compares two versions receives it."""
     name = types.SimpleNamespace(module="edge", qualname="parse")
-    code = types.SimpleNamespace(name=name, function=parse, modules=[odd_values.__name__])
+    code = types.SimpleNamespace(
+        name=name, function=parse, owner=None, is_asynchronous=False, modules=[odd_values.__name__]
+    )
     call = Call("parse", (b"a",), {}, value=value, function=parse)
     (written,) = transcripts.written(code, [call])
     return outcomes.ProgramOutcome(*marshal.loads(marshal.dumps(tuple(written.outcome), 2)))

@@ -195,7 +195,10 @@ class _Version:
         with outcomes.recording() as exchanges:
             answer, written = self._sent(key)
         of_program = transcripts.of_program(self._code, exchanges if written else ())
-        plain = [([*code], data, tuple(outcome)) for code, data, outcome in written]
+        plain = [
+            (transcripts.lines_of(self._code, call), call.data, tuple(call.outcome))
+            for call in written
+        ]
         return Written(marshal.dumps(plain, _PLAIN_MARSHAL).hex(), answer.hangs, [*of_program])
 
     def claims(self, key: str) -> list[str]:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.demonstration import RegressionTest
-from fuzzfarm.targets.toolkit.scripts import Script, Step
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.scripts import Script, Step, names_in
 
 MOST_SOURCE: Final = 16_000
 """The number of characters beyond which a script is no short form."""
@@ -16,29 +17,34 @@ FOLDER: Final = "tmp_path"
 NEW_FOLDER: Final = f"{FOLDER} = pathlib.Path(tempfile.mkdtemp()).resolve()"
 PYTEST: Final = "import pytest"
 _FIXTURES: Final = (FOLDER, "monkeypatch")
-_ALWAYS_AVAILABLE: Final = ("import pathlib", "import tempfile", PYTEST)
 
 
-def session_of(script: Script) -> list[Step]:
-    """Return all statements that a user has to paste."""
-    steps = [*script.session]
-    if FOLDER in _names(step.code for step in steps):
+def session_of(script: Script, search_path: Sequence[str] = ()) -> list[Step]:
+    """Return all statements that a user has to paste. `search_path` precedes the code's import."""
+    steps = [Step(_simplified(code), outcome) for code, outcome in script.session]
+    if FOLDER in names_in(step.code for step in steps):
         steps.insert(0, Step(NEW_FOLDER))
-    imports, definitions = _needed(script, [step.code for step in steps])
+    helpers = [*map(_simplified, script.definitions)]
+    codes = [step.code for step in steps]
+    imports, definitions = _needed(script.imports, helpers, [*search_path, *codes])
     # One line for the standard modules keeps the report short.
     plain = [line for line in imports if line.startswith("import ") and is_standard(line)]
-    if len(plain) > 1:
-        joined = "import " + ", ".join(line.removeprefix("import ") for line in plain)
-        imports = [joined, *(line for line in imports if line not in plain)]
-    return [*map(Step, (*imports, *definitions)), *steps]
+    others = [*search_path, *(line for line in imports if line not in plain)]
+    if plain:
+        others.insert(0, "import " + ", ".join(line.removeprefix("import ") for line in plain))
+    steps = [*map(Step, (*others, *definitions)), *steps]
+    codes = scripts.without_aliases([step.code for step in steps])
+    return [Step(code, step.outcome) for code, step in zip(codes, steps, strict=True)]
 
 
 def test_of(script: Script) -> RegressionTest:
     """Return the parts of the test. Raise SyntaxError if the script is no Python."""
     body = "\n".join(script.test)
-    imports, definitions = _needed(script, [body])
-    fixtures = [name for name in _FIXTURES if name in _names([body])]
-    return RegressionTest(tuple(imports), tuple(definitions), tuple(fixtures), body)
+    imports, definitions = _needed(script.imports, script.definitions, [body])
+    fixtures = [name for name in _FIXTURES if name in names_in([body])]
+    *parts, body = scripts.without_aliases([*imports, *definitions, body])
+    count = len(imports)
+    return RegressionTest(tuple(parts[:count]), tuple(parts[count:]), tuple(fixtures), body)
 
 
 def is_standard(statement: str) -> bool:
@@ -46,29 +52,33 @@ def is_standard(statement: str) -> bool:
     return statement.split()[1].partition(".")[0].rstrip(",") in sys.stdlib_module_names
 
 
-def _needed(script: Script, statements: Sequence[str]) -> tuple[list[str], list[str]]:
+def _simplified(source: str) -> str:
+    """Return code for a session, which need not distinguish a rejection from an accident."""
+    return source.replace(f"with {scripts.UNLESS_REJECTED}", "with contextlib.suppress(Exception)")
+
+
+def _needed(
+    all_imports: Sequence[str], all_definitions: Sequence[str], statements: Sequence[str]
+) -> tuple[list[str], list[str]]:
     """Return the sorted imports and the definitions that some statements use."""
-    names = _names(statements)
+    names = names_in(statements)
     definitions: list[str] = []
     while True:  # a definition may use further ones
-        remaining = (source for source in script.definitions if source not in definitions)
+        remaining = (source for source in all_definitions if source not in definitions)
         added = [source for source in remaining if _binds(source) & names]
         if not added:
             break
         definitions += added
-        names |= _names(added)
-    imports = {line for line in (*script.imports, *_ALWAYS_AVAILABLE) if _binds(line) & names}
-    in_order = [source for source in dict.fromkeys(script.definitions) if source in definitions]
+        names |= names_in(added)
+    imports = {line for line in (*all_imports, PYTEST) if _binds(line) & names}
+    modules = scripts.standard_modules([*imports, *definitions, *statements])
+    imports.update(f"import {module}" for module in modules)
+    in_order = [source for source in dict.fromkeys(all_definitions) if source in definitions]
     return sorted(imports, key=_import_order), in_order
 
 
 def _import_order(statement: str) -> tuple[bool, bool, str]:
     return not is_standard(statement), statement.startswith("from"), statement
-
-
-def _names(sources: Iterable[str]) -> set[str]:
-    nodes = (node for source in sources for node in ast.walk(ast.parse(source)))
-    return {node.id for node in nodes if isinstance(node, ast.Name)}
 
 
 def _binds(source: str) -> set[str]:
@@ -81,5 +91,5 @@ def _binds(source: str) -> set[str]:
             case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
                 names.add(statement.name)
             case ast.Assign(targets=targets):
-                names |= _names(map(ast.unparse, targets))
+                names |= names_in(map(ast.unparse, targets))
     return names

@@ -28,7 +28,7 @@ def make():
 ALWAYS = "def read(data, subject): subject(b'SIGVTALRM')"
 ESCAPES = """
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
-from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 def escape(_worker):
     raise Hang("outside any execution")

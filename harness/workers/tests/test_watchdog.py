@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SUSPECT_S, TICK_S, Watchdog
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 
 class Watched:

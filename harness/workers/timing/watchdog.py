@@ -17,10 +17,11 @@ from collections.abc import Callable, Iterable, Iterator
 from time import process_time
 from types import CodeType, FrameType
 
-from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
+from fuzzfarm.harness.failures.failure import ENDLESS_IN
 from fuzzfarm.harness.workers.instrumentation import preloaded, sys_monitoring
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S, ImportAllowance
 from fuzzfarm.targets.toolkit import cpu_time
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 TICK_S = 0.02
 """The CPU seconds between two ticks, which is also the resolution of `slowest_s`."""

@@ -309,7 +309,7 @@ def _is_planted(plan: Plan, text: str) -> bool:
         case "death":
             return "Fatal Python error" in text
         case "hang":
-            return "Timeout (" in text or "fuzzfarm.harness.failures.failure.Hang" in text
+            return "Timeout (" in text or "fuzzfarm.targets.toolkit.oracles.Hang" in text
         case _:
             if plan.commit == "silenced" and "RuntimeError" in text:
                 return True

@@ -19,7 +19,6 @@ import sysconfig
 from collections.abc import Sequence
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.harnesses import replays
 from fuzzfarm.reports.bench.harnesses.replays import (
@@ -30,6 +29,7 @@ from fuzzfarm.reports.bench.harnesses.replays import (
     limit_time,
 )
 from fuzzfarm.targets.toolkit import input_sequences, large_growth
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 MEMORY_MIB: Final = 2048
 """The memory that an input may use. This is libFuzzer's default limit."""

@@ -137,7 +137,7 @@ class Rejections:
             it for key, it in sorted(sys.modules.items()) if f"{key}.".startswith(self._prefixes)
         )
         things = (thing for it in modules for thing in getattr(it, "__dict__", {}).values())
-        own = [it for it in things if _is_exception(it) and self._rule_of_class(it) == OWN]
+        own = [it for it in things if is_exception(it) and self._rule_of_class(it) == OWN]
         roots = [
             it
             for it in dict.fromkeys(own)
@@ -145,7 +145,7 @@ class Rejections:
         ]
         roots.sort(key=lambda it: -len(it.__subclasses__()))
         kinds = (*self.conventional, *named, ValueError, *roots[: None if is_wide else 2])
-        return [*self.allowed, *(it for it in kinds if _is_exception(it) and it not in _DEFECTS)]
+        return [*self.allowed, *(it for it in kinds if is_exception(it) and it not in _DEFECTS)]
 
     def _rule(self, error: BaseException, entry: TracebackType) -> str:
         if isinstance(error, Violation | FarmError):
@@ -204,10 +204,10 @@ class Rejections:
         if module_name:
             modules = [_imported(module_name)]
         for module in modules:
-            if _is_exception(found := getattr(module, attribute, None)):
+            if is_exception(found := getattr(module, attribute, None)):
                 return found
         spaces = (getattr(module, "__dict__", {}) for module in modules)
-        known = [key for space in spaces for key, it in space.items() if _is_exception(it)]
+        known = [key for space in spaces for key, it in space.items() if is_exception(it)]
         hint = did_you_mean(attribute, known) or "write it with its module, such as struct.error"
         raise FarmError(f"there is no exception class {name!r} to allow: {hint}")
 
@@ -296,7 +296,8 @@ def _imported(dotted: str) -> object:
         return getattr(_imported(parent), attribute, None) if parent else None
 
 
-def _is_exception(thing: object) -> TypeGuard[type[BaseException]]:
+def is_exception(thing: object) -> TypeGuard[type[BaseException]]:
+    """Return whether something is an exception class."""
     return isinstance(thing, type) and issubclass(thing, BaseException)
 
 

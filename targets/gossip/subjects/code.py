@@ -113,7 +113,7 @@ def _deletes(code: Code, node: OwnNode) -> bool:
     if Trait.DELETE not in code.contract.lacks:
         Question(
             "is delete() meant to delete a key of the map?",
-            sample_sessions.on_existing("node", [*made]),
+            sample_sessions.on_existing(code, "node", [*made]),
             *(f'{key} = ["{Trait.DELETE}"]' for key in ("provides", "lacks")),
         ).ask()
     return False

@@ -13,10 +13,10 @@ from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.call_writer import collected
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.program_code import ProgramCode
-from fuzzfarm.targets.kit.sample_sessions import collected
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.interface import (
     LISTINGS,

@@ -4,13 +4,13 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.kv.explaining.assessing import assess
 from fuzzfarm.targets.kv.tests import clocks
 from fuzzfarm.targets.kv.tests import test_kv_own_code as stores
 from fuzzfarm.targets.tests import findings, machine_findings
 from fuzzfarm.targets.tests.machine_findings import MOST_LINES, played, transcript
 from fuzzfarm.targets.toolkit.explanations import FailedCase
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.toolkit.source_lines import Part
 from fuzzfarm.targets.toolkit.world import surroundings

@@ -21,6 +21,7 @@ from fuzzfarm.targets.mysql.subjects.code import adapt
 from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit import contracts
 from fuzzfarm.targets.toolkit.explanations import FailedCase, InputClass
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 MOST_LINES = 32
 NOISY = [b"\x03SELECT a, b FROM users", PING, b"\x16SELECT ?"]
@@ -361,10 +362,6 @@ def test_a_statement_keeps_only_the_form_that_misleads():
 
 def test_a_session_ends_with_the_call_that_misreads_a_length():
     assert finding(reads_two_bytes, LONG).session[-1].outcome == "(0, b'')"
-
-
-class Hang(BaseException):
-    """The stand-in for the error of the watchdog."""
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 import pytest
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.resp.checks import chunks, parse, roundtrip
 from fuzzfarm.targets.resp.explaining.explainer import EXPLAINER
@@ -12,6 +11,7 @@ from fuzzfarm.targets.resp.tests import own_parsers, own_resp3
 from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.explanations import FailedCase, InputClass
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.rules import Severity
 
 pytestmark = pytest.mark.integration

@@ -2,7 +2,6 @@
 
 import pytest
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.scheduler.explaining.explainer import assess
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import seconds_of
 from fuzzfarm.targets.scheduler.subjects import reference
@@ -10,6 +9,7 @@ from fuzzfarm.targets.scheduler.tests import samples, shapes
 from fuzzfarm.targets.tests import findings, machine_findings
 from fuzzfarm.targets.tests.machine_findings import MOST_LINES, played, transcript
 from fuzzfarm.targets.toolkit.explanations import FailedCase
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 START_S = seconds_of("2025-06-03 04:05:06.5")

@@ -10,7 +10,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Final
 
 from fuzzfarm.targets.toolkit.program.calling import Program
-from fuzzfarm.targets.toolkit.program.operations import CLOSE, CONSTRUCTORS, NEW, OPEN, Interface
+from fuzzfarm.targets.toolkit.program.operations import (
+    CLOSE,
+    CONSTRUCTORS,
+    NEW,
+    OPEN,
+    Interface,
+    Operation,
+)
 from fuzzfarm.targets.toolkit.program.outcomes import Exchange, ProgramCrash
 from fuzzfarm.targets.toolkit.program.wire import Request
 from fuzzfarm.targets.toolkit.world import surroundings
@@ -89,7 +96,7 @@ _remotes: Final[dict[tuple[Program, str], Remote]] = {}
 
 
 class RemoteObject:
-    """An object in a program. A subclass has a method of the same name for each operation."""
+    """An object in a program. A subclass defines the methods that do more than pass a call on."""
 
     _remote: ClassVar[Remote]
     _start: int
@@ -99,7 +106,12 @@ class RemoteObject:
     def _members(cls, remote: Remote) -> dict[str, object]:
         """Return the attributes of the class for one program."""
         unlisted = {method for method in remote.operations if not remote.lists(method)}
-        own = {name: member for name, member in vars(cls).items() if inspect.isfunction(member)}
+        own = {
+            method: _passing_on(operation)
+            for method, operation in remote.operations.items()
+            if method not in (*CONSTRUCTORS, CLOSE)
+        }
+        own |= {name: member for name, member in vars(cls).items() if inspect.isfunction(member)}
         unlisted.discard(CLOSE)  # it also frees the object's number
         found: dict[str, object] = {name: own[name] for name in own.keys() - unlisted}
         if OPEN in found:  # its parameter `folder` makes the target pass one
@@ -136,6 +148,21 @@ class RemoteObject:
         del remote.objects[self._number]
         if remote.lists(CLOSE) and remote.program.is_running(self._start):
             self._call(CLOSE)
+
+
+def _passing_on(operation: Operation) -> Callable[..., object]:
+    """Return a method with the parameters of an operation, which the samples read."""
+    kind = inspect.Parameter.POSITIONAL_OR_KEYWORD
+    names = ("self", *operation.parameters)
+    signature = inspect.Signature([inspect.Parameter(name, kind) for name in names])
+
+    def method(*arguments: object, **keywords: object) -> object:
+        instance, *values = signature.bind(*arguments, **keywords).arguments.values()
+        return instance._call(operation.method, *values)
+
+    method.__name__ = method.__qualname__ = operation.method
+    vars(method)["__signature__"] = signature
+    return method
 
 
 def milliseconds(seconds: float) -> int:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.processes.waits import polls
+from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.servers import (
     failures,
     liveness,
@@ -131,7 +132,7 @@ class _Execution:
     ) -> None:
         if kind is None:
             self._server.examine()
-        elif kind.__name__ == "Hang":  # the watchdog's class is in a higher layer
+        elif isinstance(error, Hang):
             self._server.examine(suspect=True)
             self._server.give_up()
         elif isinstance(error, Exception) and not isinstance(error, ServerFailure | Undecided):

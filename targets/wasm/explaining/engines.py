@@ -38,7 +38,7 @@ def explain(failed: FailedCase, engine: Any) -> Explanation:
     if failed.check == "load":
         return _for_loading(failed, engine)
     found = None
-    if isinstance(failed.error, Exception) and type(failed.error).__name__ != "Hang":
+    if isinstance(failed.error, Exception):
         check = _CHECKS[failed.check]
         found = stories.smallest(
             lambda recorder: check(failed.data, recorder), engine, failed.facts

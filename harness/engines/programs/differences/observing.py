@@ -13,13 +13,13 @@ from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.programs.differences.batches import Executed
 from fuzzfarm.harness.engines.programs.search.interruptions import SLOW_S, Interrupted
 from fuzzfarm.harness.engines.programs.search.session import ProgramSession
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import Observer
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 SMALL_BYTES: Final = 400
 COSTLY_S, COSTLY_SHARE = 0.4, 0.01

@@ -16,7 +16,6 @@ from fuzzfarm.harness.engines.programs.ranking.error_doubts import names_argumen
 from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import SMALL
 from fuzzfarm.harness.engines.programs.rules import Reason, Rule
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -28,6 +27,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     encoded,
     tag_of,
 )
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 SMALL_BYTES: Final = 1000
 """The size of a program up to which even a quadratic algorithm ends well within the time limit."""

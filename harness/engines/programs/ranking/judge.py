@@ -22,7 +22,6 @@ from fuzzfarm.harness.engines.programs.ranking import (
 from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import is_new_text
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Effect, Reason, Rule, RuleVerdict
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -34,7 +33,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
 JUNK: Final = "some other text"
 CONTROLS: Final = 3

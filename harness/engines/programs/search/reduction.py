@@ -14,7 +14,6 @@ from fuzzfarm.harness.engines.programs.search.interruptions import (
     Interruptions,
     takes_object,
 )
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -29,7 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
 from fuzzfarm.targets.support.effort import clock
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
 SHRINK_S: Final = {Rank.LIKELY: 0.5, Rank.POSSIBLE: 0.1, Rank.REJECTED: 0.015}
 """The effort for one failure. It must stay well below the time limit of one execution."""

@@ -14,13 +14,12 @@ from fuzzfarm.harness.engines.programs.ranking.judge import Judge, Standard
 from fuzzfarm.harness.engines.programs.ranking.program_doubts import with_verdict
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, WORST, Effect, Rank, Rule, RuleVerdict
 from fuzzfarm.harness.engines.programs.search.reduction import JudgedProgram, Reducer, failure_key
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, uses_stand_in
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
 from fuzzfarm.targets.support.effort import Account, clock
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
 SHRINK_SHARE: Final = 0.1
 """The share of the effort for shrinking a failure again."""

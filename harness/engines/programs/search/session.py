@@ -24,7 +24,6 @@ from fuzzfarm.harness.engines.programs.search import waiting
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.engines.programs.search.reduction import JudgedProgram, Reducer, usual_values
 from fuzzfarm.harness.engines.programs.search.reporting import Reporter
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Path,
@@ -39,6 +38,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.user_code import lasting_typ
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.doubts import HEAD
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 MANY_FAILURES: Final = 32
 """The number of calls after which one would have had arguments of the right types."""

@@ -16,7 +16,6 @@ from fuzzfarm.harness.engines.programs.model.learning import Learned
 from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.rules import Effect, Rule
 from fuzzfarm.harness.engines.programs.search.session import ProgramSession
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.programs import program as programs
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
@@ -32,12 +31,13 @@ from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 LIKELY = None
 MODULE = "ranked"
 PRELUDE = """
 import collections.abc, datetime, enum, itertools, json, os, re, struct, sys, textwrap
-from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.targets.toolkit.oracles import Hang
 
 def _bug(is_reached=True):
     return [][0] if is_reached else None

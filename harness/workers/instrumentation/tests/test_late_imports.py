@@ -123,7 +123,7 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
         import os
         from fuzzfarm.harness.workers.timing import import_time as patience
         from fuzzfarm.harness.workers.timing.watchdog import Watchdog
-        from fuzzfarm.harness.failures.failure import Hang
+        from fuzzfarm.targets.toolkit.oracles import Hang
         patience.LOADING_S = 0.1
 
         def execute():
