@@ -81,6 +81,13 @@ def source_of(demonstration, replacing=None):
     return "\n\n\n".join([imports, *test.definitions, function])
 
 
+def own_lines(source):
+    """Return the length of a test without the helper for rejections, which is the same in all."""
+    helper = r"(?ms)^@contextlib.contextmanager\ndef unless_rejected.*?^            raise$\n*"
+    rest, count = re.subn(helper, "", source)
+    return len(rest.splitlines()) - 3 * count  # its three imports
+
+
 def passes(source, request):
     """Return whether a test passes in this process, with the fixtures of a pytest request."""
     namespace = {"__name__": "test_finding"}
