@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, git
-from fuzzfarm.targets.tests.findings import pytest_code
+from fuzzfarm.targets.tests.findings import own_lines, pytest_code
 
 RESOLVER = """import os
 
@@ -121,7 +121,7 @@ def test_an_older_crash_gets_the_short_test_which_passes_after_the_fix(found, tm
     done = farm.triage("export", crash, "--format", "pytest", "-o", str(test))
 
     assert (done.code, done.stderr) == (0, "")
-    assert len(test.read_text().splitlines()) <= 25
+    assert own_lines(test.read_text()) <= 25
     assert "fuzzfarm" not in test.read_text()
     assert pytest_code(test, farm.project) == 1
     (farm.project / "box/files.py").write_text(RESOLVER.replace(BUG, FIX))

@@ -14,6 +14,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit import rules
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, Contract
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.owed import Answers
 from fuzzfarm.targets.toolkit.results import cause_in
 
 NO_RESULT: Final = "no result"
@@ -37,6 +38,7 @@ def note_rejection(contract: Contract, argument: object, rejection: str) -> None
                 f"{rejection}, for {shown(argument)}; if that is intended, declare the limit or "
                 "accept this crash",
                 key=f"{summary}: {cause_in(rejection)}",
+                owed=Answers(wording="an answer, as before"),
             )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import enum
 import inspect
 import io
@@ -97,9 +98,14 @@ class CallWriter:
             if call.function is not self._code.owner:
                 raise _Stopped
 
-        with calls.announcing(stop), contextlib.suppress(_Stopped):
+        # If the constructor raises, that is the call to show.
+        with calls.announcing(stop), contextlib.suppress(_Stopped, Exception):
             run()
         return self.written(begun)[0].code
+
+    def of_code(self, *arguments: object) -> str:
+        """Return a call of the code itself, which is not made. An argument may be a `Source`."""
+        return self.planned(lambda: self._code(*arguments))
 
     def written(self, made: Sequence[Call], receiver: str = "") -> list[Written]:
         """Return the calls. One that only makes or reads another's object becomes part of that.
@@ -123,7 +129,7 @@ class CallWriter:
         """Return one call. `receiver` is the expression for its object, unless that has a name."""
         instance = getattr(call.function, "__self__", None)
         receiver = receiver or self.name_of(instance)
-        words = self.arguments(call)
+        words = self.arguments(self._as_named(call))
         if receiver:
             method = _method_name(call, instance)
             if (method, len(words)) in _OPERATORS and not call.keywords:
@@ -144,6 +150,15 @@ class CallWriter:
             words.append(f"{keyword}={self.name_of(value) or self.value(value)}")
         return words
 
+    def _as_named(self, call: Call) -> Call:
+        """Return a call without the arguments that the code adds if it is a `functools.partial`."""
+        own = Call.of(self._code.function, (), None)
+        if call.function != own.function:
+            return call
+        keywords = {key: value for key, value in call.keywords.items() if key not in own.keywords}
+        arguments = call.arguments[len(own.arguments) :]
+        return dataclasses.replace(call, arguments=arguments, keywords=keywords)
+
     def _makes_receiver(self, call: Call) -> bool:
         return call.function is self._code.owner and not self.name_of(call.value)
 
@@ -155,7 +170,7 @@ class CallWriter:
         if call.function is code.owner:
             owner, _, _ = self.spelling.qualname.rpartition(".")
             return owner
-        if call.function == code.function:
+        if call.function == Call.of(code.function, (), None).function:
             return self.spelling.qualname
         if code.is_method and getattr(call.function, "__func__", None) is code.function:
             return self.spelling.bound()

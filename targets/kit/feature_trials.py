@@ -233,12 +233,10 @@ def _counterexample(error: Exception, case: TriedCase) -> str:
         if is_machine:  # its other nodes or timers may go on after the call that has failed
             calls = [call for call in calls if call.ending is Ending.EXCEPTION]
         return calls[-1].brief() if calls else shown(error)
-    summary = error.symptom
-    whole = " ".join((summary + str(error).removeprefix(error.summary)).split())
+    calls = case.calls
+    if len(calls) > 1 and not is_machine and error.owed and error.owed.relates_calls:
+        return f"{error.symptom}: {calls[0].brief()}, but {calls[-1].brief()}"
     # The details of a machine describe its history, which its last call alone would not show.
-    has_evidence = any(sign in error.detail for sign in "'\"0123456789")
-    if is_machine or has_evidence or not case.calls:
-        return whole
-    if "\n" in str(error) and len(case.calls) > 1:  # it compares a result with an earlier one
-        return f"{summary}: {case.calls[0].brief()}, but {case.calls[-1].brief()}"
-    return f"{summary}: {case.calls[-1].brief()}"
+    if is_machine or error.detail or not calls:
+        return " ".join((error.symptom + str(error).removeprefix(error.summary)).split())
+    return f"{error.symptom}: {calls[-1].brief()}"

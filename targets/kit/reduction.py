@@ -98,7 +98,7 @@ def if_failing(fails: Callable[[T], bool]) -> Callable[[T], T | None]:
 
 def shortest_story(
     search: Reduction[tuple[Item, ...]],
-    variants: Callable[[tuple[Item, ...]], Iterable[Sequence[Item]]],
+    variants: Callable[[tuple[Item, ...]], Iterable[Sequence[Item]]] = lambda _: (),
 ) -> tuple[Item, ...]:
     """Remove steps and try the simpler `variants` of a story, until neither helps."""
     _remove_chunks(search)

@@ -42,6 +42,8 @@ def script(setting: Setting, calls: Calls, owed: Owed, shown: Sequence[str] = ()
             timed = setting.extended(definitions=[_stopwatch(setting, expressions[-1])])
             ratio = f"seconds({large}) / seconds({small})"
             return _recorded(timed.script([ratio], test), f"(far more than {large / small:g})")
+        case outcomes.Quick(seconds):
+            return _recorded(setting.script(expressions, test), f"(takes more than {seconds} s)")
         case outcomes.SmallPeak():
             return setting.script([*_measured(setting, expressions[-1]), "peak_bytes"], test)
     return setting.script(shown or expressions, test)
@@ -51,7 +53,7 @@ def check(setting: Setting, calls: Calls, owed: Owed) -> list[str]:
     """Return the statements of a test, which pass only if the calls give what they owe."""
     if isinstance(calls, str):
         statements = [calls]
-        results = [calls]
+        results = [_operand(calls)]
     else:
         statements = [f"{name} = {call}" for name, call in calls.items()]
         results = [*calls]
@@ -63,21 +65,29 @@ def check(setting: Setting, calls: Calls, owed: Owed) -> list[str]:
             if small < SUSPICIOUS_SIZE:
                 return _in_time([assertion], 3 * PATIENCE_S)
             return [assertion]
+        case outcomes.Quick(seconds):
+            return _in_cpu_time([unless_rejected(setting, *statements)], seconds)
         case outcomes.SmallPeak(most_bytes):
             return [*_measured(setting, *statements), f"assert peak_bytes < {most_bytes:_}"]
-        case outcomes.Answers():
-            pass
-        case _ if isinstance(calls, str):
-            statements = [f"assert {_condition(owed, [_operand(calls)])}"]
-        case _:
-            statements.append(f"assert {_condition(owed, results)}")
+        case outcomes.Answers(error):
+            return _surviving(_permitting(setting, owed, statements), error)
+    if isinstance(calls, str):
+        statements = []
+    return _permitting(setting, owed, [*statements, f"assert {condition(owed, results)}"])
+
+
+def _permitting(setting: Setting, owed: Owed, statements: list[str]) -> list[str]:
     if owed.may_reject:
-        statements = [unless_rejected(setting, *statements)]
-    match owed:
-        case outcomes.Answers(error=Hang()):
-            return _in_time(statements, PATIENCE_S)
-        case outcomes.Answers(error=MemoryError()):
-            return _in_memory(statements)
+        return [unless_rejected(setting, *statements)]
+    return statements
+
+
+def _surviving(statements: list[str], error: BaseException | None) -> list[str]:
+    """Return statements with a guard, if their failure would otherwise never end the test."""
+    if isinstance(error, Hang):
+        return _in_time(statements, PATIENCE_S)
+    if isinstance(error, MemoryError):
+        return _in_memory(statements)
     return statements
 
 
@@ -115,7 +125,8 @@ def is_expression(code: str) -> bool:
     return isinstance(ast.parse(code).body[0], ast.Expr)
 
 
-def _condition(owed: Owed, results: Sequence[str]) -> str:
+def condition(owed: Owed, results: Sequence[str]) -> str:
+    """Return the expression that is true if the results with these names are right."""
     result = results[-1]
     match owed:
         case outcomes.Returns((None,)):
@@ -146,7 +157,8 @@ def _condition(owed: Owed, results: Sequence[str]) -> str:
 
 def _operand(expression: str) -> str:
     """Return an expression in a form that a comparison does not tear apart."""
-    if isinstance(ast.parse(expression, mode="eval").body, ast.Compare | ast.BoolOp | ast.IfExp):
+    value = getattr(ast.parse(expression).body[0], "value", None)
+    if isinstance(value, ast.Compare | ast.BoolOp | ast.IfExp):
         return f"({expression})"
     return expression
 
@@ -160,6 +172,18 @@ def _in_time(statements: Sequence[str], seconds: int) -> list[str]:
         "finally:",
         "    signal.alarm(0)",
         "    signal.signal(signal.SIGALRM, usual)",
+    ]
+
+
+def _in_cpu_time(statements: Sequence[str], seconds: float) -> list[str]:
+    return [
+        'usual = signal.signal(signal.SIGVTALRM, lambda *_: pytest.fail("the call is slow"))',
+        f"signal.setitimer(signal.ITIMER_VIRTUAL, {seconds})  # in CPU seconds",
+        "try:",
+        *indented(statements),
+        "finally:",
+        "    signal.setitimer(signal.ITIMER_VIRTUAL, 0)",
+        "    signal.signal(signal.SIGVTALRM, usual)",
     ]
 
 

@@ -22,6 +22,8 @@ from typing import NamedTuple
 import pytest
 
 MOST_ACCIDENTS = 6
+SEPARATE = object()
+"""The mark of a fault that the caller finds in another way."""
 _PLAN = "plan.pickle"
 _RESULTS = "results.json"
 
@@ -43,6 +45,49 @@ class Bug(NamedTuple):
 def planted(fault):
     """Return the values that inject a fault into a reference."""
     return {"fuzzfarm.targets.toolkit.faults._planted": fault}
+
+
+def of_functions(target, module, samples, executions=800):
+    """Return the bugs of sample functions, given as their names, those of fixes, and declarations.
+
+    A search without the declarations must miss the bug, so that none is listed without need.
+    """
+    from fuzzfarm.targets.tests import findings
+
+    bugs = []
+    for broken, fixed, declarations in samples:
+        code = getattr(module, broken)
+        if declarations:
+            assert findings.first(target, code, "", executions=50) is None, broken
+        found = findings.first(target, code, declarations, executions)
+        assert found is not None, broken
+        assert found.test is not None, (broken, found)
+        sources = (findings.source_of(found, names) for names in (None, (broken, fixed)))
+        bugs.append(Bug(broken, next(sources), [module.__name__], fixed_source=next(sources)))
+    return bugs
+
+
+def of_faults(target, code, needs, executions=800):
+    """Return the bugs that a target injects into a function around its reference.
+
+    `needs` has the declarations without which a fault is not found.
+    """
+    from fuzzfarm.targets.tests import findings
+    from fuzzfarm.targets.toolkit import faults
+    from fuzzfarm.targets.toolkit.references import load
+
+    bugs = []
+    for name, fault in load(f"fuzzfarm.targets.{target}:TARGET").faults.items():
+        if fault.outside or needs.get(name) is SEPARATE:
+            continue
+        with faults.planted(name):
+            if name in needs:
+                assert findings.first(target, code, "", executions=50) is None, name
+            found = findings.first(target, code, needs.get(name, ""), executions)
+        assert found is not None, name
+        assert found.test is not None, (name, found)
+        bugs.append(Bug(name, findings.source_of(found), [code.__module__], planted(name)))
+    return bugs
 
 
 def wrong_verdicts(folder, bugs):

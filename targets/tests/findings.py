@@ -1,5 +1,6 @@
 """Replays a failure of a built-in target as a run does, and runs its exported test under pytest."""
 
+import functools
 import pathlib
 import re
 import subprocess
@@ -9,7 +10,7 @@ import pytest
 
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.tests import own_code
-from fuzzfarm.targets.toolkit import attempts, calls, notes, resource, rules
+from fuzzfarm.targets.toolkit import attempts, calls, notes, resource, rules, same_failure
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
@@ -55,6 +56,24 @@ def demonstrations(target, code, declarations="", executions=100):
     finally:
         resource.every = every
     return found
+
+
+def first(target, code, declarations="", executions=800, adapts=()):
+    """Return the demonstration of the first failure that a search finds, or None."""
+    selected, subject = own_code.jobs(target, code, declarations, adapts)
+    every, resource.every = resource.every, resource.NEVER
+    try:
+        for job in selected:
+            check = load(job.check.check)
+            for data in own_code.inputs_of(job, executions):
+                run = functools.partial(check, data, subject)
+                if error := same_failure.error_of(run):
+                    assert not isinstance(error, Violation) or error.owed, error
+                    own = [code.__module__, *adapts]
+                    return demonstrated(target, job.check_name, data, subject, run, own)
+    finally:
+        resource.every = every
+    return None
 
 
 def _key_of(run):

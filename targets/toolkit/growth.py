@@ -29,6 +29,7 @@ from fuzzfarm.targets.toolkit import cpu_time, resource
 from fuzzfarm.targets.toolkit.cpu_time import CAP_S, Run, exceeds, hottest, timed
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed, Quick
 
 TRIES: Final = 8
 """The number of growth patterns that are timed for one input during fuzzing."""
@@ -201,6 +202,17 @@ def require_slope(
             raise too_steep(oracle, location, growth, steep.size_bytes, steep.times_s)
 
 
+@dataclasses.dataclass(frozen=True)
+class Scales(Owed):
+    """Time that grows linearly with the repetitions in an input."""
+
+    growth: Growth
+
+    def answer(self) -> str:
+        """Return the phrase for the time."""
+        return "time that grows linearly"
+
+
 def too_steep(
     oracle: str, location: str, growth: Growth, size_bytes: int, times_s: Sequence[float]
 ) -> Violation:
@@ -209,7 +221,9 @@ def too_steep(
     pairs = zip((size_bytes // 4, size_bytes // 2, size_bytes), times_s, strict=True)
     times = ", ".join(f"{size} bytes take {time_s * 1000:.1f} ms" for size, time_s in pairs)
     return Violation(
-        f"{oracle}: time grows faster than the input{location}", f"{times}; {growth.describe()}"
+        f"{oracle}: time grows faster than the input{location}",
+        f"{times}; {growth.describe()}",
+        owed=Scales(growth),
     )
 
 
@@ -234,6 +248,7 @@ def require_brief(oracle: str, run: Run, data: bytes) -> None:
         raise Violation(
             f"{oracle}: a short input takes long{hottest(run, data)}",
             f"{len(data)} bytes take more than {BRIEF_S} s of CPU time",
+            owed=Quick(BRIEF_S),
         )
 
 
@@ -256,6 +271,7 @@ def _require_no_explosion(oracle: str, run: Run, growth: Growth) -> None:
             raise Violation(
                 f"{oracle}: a short input takes long{location}",
                 f"{len(grown)} bytes take more than {BRIEF_S} s of CPU time; {way.describe()}",
+                owed=Scales(way),
             )
 
 

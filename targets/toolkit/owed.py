@@ -6,6 +6,7 @@ A target may derive its own kind from `Owed`, and translate that into one of the
 from __future__ import annotations
 
 import dataclasses
+from typing import ClassVar
 
 from fuzzfarm.targets.toolkit.literals import SHORT, literal
 
@@ -18,6 +19,9 @@ class Owed:
     """Whether a deliberate rejection is right too. An accidental exception never is."""
     wording: str = dataclasses.field(default="", kw_only=True)
     """The target's own phrase for the whole outcome, if the usual one does not suit it."""
+
+    relates_calls: ClassVar[bool] = False
+    """Whether it is about the results of two calls, neither of which is wrong by itself."""
 
     @property
     def words(self) -> str:
@@ -112,6 +116,8 @@ class Between(Owed):
 class Same(Owed):
     """Equal results of the last two calls."""
 
+    relates_calls = True
+
     def answer(self) -> str:
         """Return the phrase for both calls."""
         return "the same result for both calls"
@@ -120,6 +126,8 @@ class Same(Owed):
 @dataclasses.dataclass(frozen=True)
 class Different(Owed):
     """Unequal results of the last two calls."""
+
+    relates_calls = True
 
     def answer(self) -> str:
         """Return the phrase for both calls."""
@@ -144,6 +152,17 @@ class Linear(Owed):
     def answer(self) -> str:
         """Return the phrase for the time."""
         return "time that grows linearly"
+
+
+@dataclasses.dataclass(frozen=True)
+class Quick(Owed):
+    """An answer or a deliberate rejection within some CPU seconds."""
+
+    seconds: float
+
+    def answer(self) -> str:
+        """Return the phrase for the time."""
+        return "a quick answer"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.user_code import portable
 from fuzzfarm.targets.toolkit.kinds import Subject
+from fuzzfarm.targets.toolkit.scripts import UNLESS_REJECTED
 from fuzzfarm.triage.export import function_calls
 from fuzzfarm.triage.export.literals import in_docstring
 
@@ -34,7 +35,10 @@ def source_of(crash: Crash, test: RegressionTest, subject: Subject, name: str) -
     top = [f'"""{title}"""', "\n".join(standard), "\n".join(tools), set_up, "\n".join(others)]
     body = textwrap.indent("\n".join([*_reason(crash), test.body]), "    ")
     function = f"def {name}({', '.join(test.fixtures)}):\n{body}"
-    return "\n\n\n".join(["\n\n".join(filter(None, top)), *test.definitions, function]) + "\n"
+    # The helper for rejections is the same in every test, so the reader gets the calls first.
+    helpers = [source for source in test.definitions if f"def {UNLESS_REJECTED}" in source]
+    definitions = [source for source in test.definitions if source not in helpers]
+    return "\n\n\n".join(["\n\n".join(filter(None, top)), *definitions, function, *helpers]) + "\n"
 
 
 def _reason(crash: Crash) -> Iterator[str]:

@@ -21,8 +21,6 @@ MOST_LISTED: Final = 30
 """The number of further examples that get a line below a finding."""
 MOST_CODE: Final = 70
 """The number of characters that a summary shows of the failing line."""
-MOST_RACE_LINES: Final = 32
-"""The lines that a summary shows of a race, whose second call is in the middle of its session."""
 _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label, rather than a sentence."""
 
@@ -78,8 +76,6 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     Values are cut to `width`. Without one, the summary is verbose.
     """
     limits = FULL if width is None else BRIEF
-    if finding.location and finding.location.part in (Part.SWITCH, Part.WAITS):
-        limits = limits._replace(steps=max(limits.steps, MOST_RACE_LINES))
     if finding.reproducer.is_session:
         return [finding.title, *report(finding, limits)]
     location = finding.location
@@ -169,7 +165,9 @@ def further_lines(findings: Sequence[Finding]) -> list[str]:
 
 def reproducer_lines(finding: Finding, limits: LineLimits = FULL) -> list[str]:
     """Return the lines of the reproducer, and the inputs that must precede it."""
-    lines = _some([_text(line, finding, limits) for line in finding.reproducer.lines], limits.steps)
+    lines = [_text(line, finding, limits) for line in finding.reproducer.lines]
+    if not finding.reproducer.is_session:  # a session with a gap could not be pasted
+        lines = _some(lines, limits.steps)
     if finding.earlier and finding.reproducer.test:
         lines.append(f"after {finding.earlier[0]}, in the same process")
     elif finding.earlier:

@@ -14,8 +14,8 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.program_reports import failure_of_crash
 from fuzzfarm.harness.workers.convincing_examples import in_words
 from fuzzfarm.harness.workers.demonstrating import running, sources
-from fuzzfarm.targets.kit.operations import Reduction
 from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
+from fuzzfarm.targets.kit.reduction import Reduction, shortest_story
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.program import outcomes, sessions
 from fuzzfarm.targets.toolkit.program.operations import CLOSE
@@ -60,7 +60,7 @@ class _Writer:
         wanted = fingerprint(failure_of_crash(crash), ())
         exchanges = crash.exchanges
 
-        def replay(story: Sequence[Request]) -> Sequence[Request] | None:
+        def replay(story: tuple[Request, ...]) -> tuple[Request, ...] | None:
             nonlocal exchanges
             creation = crash.exchanges[0].request
             if story and not self._code.interface.operations[0].parameters:
@@ -73,8 +73,8 @@ class _Writer:
                     return story[: len(exchanges) - 1]
             return None
 
-        requests = [exchange.request for exchange in crash.exchanges[1:]]
-        Reduction(requests, replay, lambda _: 1, MOST_RESTARTS).run(_with_plainer_arguments)
+        requests = tuple(exchange.request for exchange in crash.exchanges[1:])
+        shortest_story(Reduction(requests, replay, MOST_RESTARTS), _with_plainer_arguments)
         return self.of_crash(assessment, exchanges)
 
     def of_answer(

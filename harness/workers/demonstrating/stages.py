@@ -69,6 +69,9 @@ def _stages(
     executed: dict[tuple[str, int], str] = {}
     with _optional(errors):
         found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
+        if found.session:
+            session = (*sources.set_up_of(loaded.subject), *found.session)
+            found = dataclasses.replace(found, session=session)
     yield found
     if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):
         return  # the line of a race is observed, and needs no guess

@@ -117,13 +117,14 @@ def _link_targets(root: str) -> dict[str, str]:
 
 
 def _escape(way: str, path: str, file: str, resolver: ResolverSubject) -> Violation:
-    facts = Inside(path, file)
+    owed = Inside(path, file)
     if _is_below(file, str(resolver.site.base)):
         file = os.path.relpath(file, resolver.site.strict)
     return Violation(
-        f"contain: a path leaves the root{way}",
+        f"a path leaves the root{way}",
         f"{_shown(path, resolver)!r} gives {file!r}",
-        facts=facts,
+        check="contain",
+        owed=owed,
     )
 
 

@@ -1,11 +1,14 @@
-"""The answers that a resolver owes, which its violations carry as their facts."""
+"""The answers that a resolver owes, which its violations carry."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+import dataclasses
+
+from fuzzfarm.targets.toolkit.owed import Owed
 
 
-class Inside(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Inside(Owed):
     """The path must be rejected, or lead to a file below the root."""
 
     path: str
@@ -13,7 +16,8 @@ class Inside(NamedTuple):
     """The absolute path that it leads to instead."""
 
 
-class Names(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Names(Owed):
     """The path must lead to the file with this name, which is relative to the root."""
 
     path: str
@@ -21,7 +25,8 @@ class Names(NamedTuple):
     found: str | None
 
 
-class Avoids(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Avoids(Owed):
     """The path must not lead to the file with this name. Without a name, it must be rejected."""
 
     path: str

@@ -91,11 +91,12 @@ def _passed_on(url: str, resolver: ResolverSubject) -> str:
 def _wrong(url: str, name: str, found: str | None, *, is_owed: bool = False) -> Violation:
     symptom = "is rejected" if found is None else "gives another path"
     return Violation(
-        f"serve: the name of a file {symptom}",
+        f"the name of a file {symptom}",
         repr(url),
         expected=name,
         actual=found,
-        facts=Names(url, name, found) if is_owed else Avoids(url, found),
+        check="serve",
+        owed=Names(url, name, found) if is_owed else Avoids(url, found),
     )
 
 
@@ -123,9 +124,10 @@ def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
         with rules.CANONICAL:
             if found_for(url, resolver) == name:
                 raise Violation(
-                    "serve: another spelling reaches a file that is withheld",
+                    "another spelling reaches a file that is withheld",
                     f"{url_of(name)!r} is rejected, but {url!r} is not",
-                    facts=Avoids(_passed_on(url, resolver), name),
+                    check="serve",
+                    owed=Avoids(_passed_on(url, resolver), name),
                 )
 
 
@@ -166,11 +168,12 @@ def require_declared(url: str, resolver: ResolverSubject) -> None:
             with rules.FINDS:
                 if (found := found_for(url, resolver)) != name:
                     raise Violation(
-                        "serve: the resolver misses a path that it declares to find",
+                        "the resolver misses a path that it declares to find",
                         f'{url!r}, with finds = ["{word}"]',
                         expected=name,
                         actual=found,
-                        facts=Names(_passed_on(url, resolver), name, found),
+                        check="serve",
+                        owed=Names(_passed_on(url, resolver), name, found),
                     )
     for word in resolver.features.refuses:
         if url in REFUSED[word]:
@@ -178,7 +181,8 @@ def require_declared(url: str, resolver: ResolverSubject) -> None:
             with rules.REFUSES:
                 if (found := found_for(url, resolver)) is not None:
                     raise Violation(
-                        "serve: the resolver accepts a path that it declares to refuse",
+                        "the resolver accepts a path that it declares to refuse",
                         f'{url!r} gives {found!r}, with refuses = ["{word}"]',
-                        facts=Avoids(_passed_on(url, resolver)),
+                        check="serve",
+                        owed=Avoids(_passed_on(url, resolver)),
                     )

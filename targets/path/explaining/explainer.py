@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import re
 import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.path.checks.expectations import Avoids, Inside, Names
 from fuzzfarm.targets.path.explaining import site_files
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import LINKS, Site, make
 from fuzzfarm.targets.path.interface import ResolverSubject
 from fuzzfarm.targets.path.subjects.code import Shape, shape_named
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import (
@@ -27,6 +28,7 @@ from fuzzfarm.targets.toolkit.explanations import (
     InputClass,
 )
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed
 from fuzzfarm.targets.toolkit.values import parts
 
 LONGEST_USUAL: Final = 255
@@ -45,14 +47,14 @@ def file_in(result):
 def assess(failed: FailedCase) -> Assessment:
     """Classify a request by its target. An escape convinces if it reaches a file that exists."""
     target = parse(failed.data).target
-    facts = failed.facts
+    owed = failed.owed
     input_class = InputClass.VALID
     if not _VALID_TARGET.fullmatch(target) or b"%00" in target:
         input_class = InputClass.MALFORMED
     elif len(target) > LONGEST_USUAL:
         input_class = InputClass.EXTREME
-    if isinstance(facts, Inside):
-        return Assessment(input_class, is_convincing=os.path.isfile(facts.escape))  # noqa: PTH113
+    if isinstance(owed, Inside):
+        return Assessment(input_class, is_convincing=os.path.isfile(owed.escape))  # noqa: PTH113
     return Assessment(input_class)
 
 
@@ -61,20 +63,17 @@ def explain(failed: FailedCase) -> Explanation | None:
     resolver = failed.subject
     if not isinstance(resolver, ResolverSubject) or not isinstance(resolver.resolve, Shape):
         return None
-    writer = _Writer(
-        resolver.site, resolver.resolve, Spelling.of(resolver.resolve.code, failed.calls)
-    )
-    function = writer.spelling.function
-    facts = failed.facts
-    if isinstance(facts, Inside | Names | Avoids):
-        expected, script = writer.for_wrong_answer(facts, failed.calls)
-        needs = tuple(_needs(facts, resolver))
-        return Explanation(function=function, expected=expected, needs=needs, script=script)
-    path = failed.attempt
-    if not isinstance(path, str) or failed.violation is not None:
-        return Explanation(function=function)
-    script = scripts.raising(writer.setting(path), writer.call(path), failed.error, may_reject=True)
-    return Explanation(function=function, expected="a path or a rejection", script=script)
+    writer = _Writer(resolver.site, resolver.resolve, failed.calls)
+    owed = failed.owed
+    if isinstance(owed, Inside | Names | Avoids):
+        return dataclasses.replace(writer.for_file(owed), needs=tuple(_needs(owed, resolver)))
+    if not isinstance(failed.attempt, str):
+        return Explanation(function=writer.spelling.function)
+    if owed is None:
+        owed = Answers(failed.error, may_reject=True, wording="a path or a rejection")
+    else:  # it has begun to reject the path
+        owed = Holds("file", wording="a path, as before")
+    return writer.explanation(failed.attempt, owed)
 
 
 def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
@@ -83,94 +82,84 @@ def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
     shape = shape_named(broken.shape, code, site.strict)
     if shape is None:
         return None
-    writer = _Writer(site, shape, Spelling.of(code, broken.calls))
-    expected, script = writer.for_wrong_answer(Names(f"/{_SAMPLE}", _SAMPLE, None), broken.calls)
-    return Explanation(function=writer.spelling.function, expected=expected, script=script)
+    return _Writer(site, shape, broken.calls).for_file(Names(f"/{_SAMPLE}", _SAMPLE, None))
 
 
-class _Writer:
-    """The writer of calls to one resolver."""
+class _Writer(CallWriter):
+    """The writer of calls to one resolver, on a site in the script's temporary folder."""
 
-    def __init__(self, site: Site, shape: Shape, spelling: Spelling) -> None:
+    def __init__(self, site: Site, shape: Shape, made: Sequence[Call]) -> None:
+        super().__init__(shape.code, made)
         self._site = site
         self._shape = shape
-        self.spelling = spelling
+        self._gives_record = bool(made) and _is_record(made[-1].value)
 
-    def setting(self, path: str, *files: str) -> scripts.Setting:
-        """Return the code that creates the entries of the site that a call needs."""
-        statements = site_files.statements(self._site, [path], files)
-        return scripts.Setting((*self.spelling.imports, "import os"), statements, [_FILE_IN])
-
-    def call(self, path: str) -> str:
-        """Return the call for a path."""
-        root = "str(root)" if self._shape.root_type is str else "root"
-        given = self._text(path if self._shape.has_slash else path[1:])
-        if self._shape.is_root_first:
-            return self.spelling.call(root, given)
-        if self.spelling.is_method:
-            return self.spelling.call(given, for_instance=[root])
-        return self.spelling.call(given, root)
-
-    def _text(self, path: str) -> str:
-        """Return an expression for a path, which may contain the folder of the site."""
+    def value(self, value: object) -> str:
+        """Return the expression for the root, or for a path, which may contain its folder."""
+        if isinstance(value, os.PathLike):
+            return "root"
+        if value == str(self._shape.root):
+            return "str(root)"
         base = str(self._site.base)
         spellings = {base: "str(tmp_path)", base[1:]: "str(tmp_path)[1:]"}
         spellings[base.replace("/", "%2f")] = 'str(tmp_path).replace("/", "%2f")'
-        pieces = re.split(f"({'|'.join(map(re.escape, spellings))})", path)
+        pieces = re.split(f"({'|'.join(map(re.escape, spellings))})", str(value))
         terms = [spellings.get(piece) or literal(piece) for piece in pieces if piece]
         return " + ".join(terms) or '""'
 
-    def for_wrong_answer(
-        self, facts: Inside | Names | Avoids, made: Sequence[Call]
-    ) -> tuple[str, scripts.Script]:
-        """Return the right outcome in words, and the script."""
+    def explanation(self, path: str, owed: Owed, *files: str) -> Explanation:
+        """Return the call for a path, after the code that creates the files which it needs."""
+        statements = site_files.statements(self._site, [path], files)
+        setting = self.spelling.setting(statements=statements, definitions=[_FILE_IN])
+        call = self.planned(lambda: self._shape.result_for(path))
+        file = f"file_in({call})" if self._gives_record else call
+        calls = call if isinstance(owed, Answers) else {"file": file}
+        script = writing.script(setting, calls, owed, shown=[call])
+        return Explanation(function=self.spelling.function, expected=owed.words, script=script)
+
+    def for_file(self, owed: Inside | Names | Avoids) -> Explanation:
+        """Return the call that has given the wrong file."""
         root = self._site.strict
         real = "(root / file).resolve()"
-        may_reject = True
         files = []
-        if isinstance(facts, Inside):
-            expected = "a path below the root, or a rejection"
-            files = [facts.escape]
-            assertion = f"not file or {real}.is_relative_to(root)"
-        elif isinstance(facts, Names):
-            expected = f"the path of {facts.name!r}"
-            may_reject = False
-            files = [str(root / name) for name in (facts.name, facts.found) if name]
-            assertion = f"file and {real} == (root / {literal(facts.name)}).resolve()"
-        elif facts.name is None:
-            expected = "a rejection"
-            assertion = "not file"
+        if isinstance(owed, Inside):
+            words = "a path below the root, or a rejection"
+            files = [owed.escape]
+            condition = f"not file or {real}.is_relative_to(root)"
+        elif isinstance(owed, Names):
+            words = f"the path of {owed.name!r}"
+            files = [str(root / name) for name in (owed.name, owed.found) if name]
+            condition = f"file and {real} == (root / {literal(owed.name)}).resolve()"
+        elif owed.name is None:
+            words = "a rejection"
+            condition = "not file"
         else:
-            expected = f"a rejection, or another path than {facts.name!r}"
-            files = [str(root / facts.name)]
-            assertion = f"not file or {real} != root / {literal(facts.name)}"
-        setting = self.setting(facts.path, *files)
-        call = self.call(facts.path)
-        is_record = bool(made) and _is_record(made[-1].value)
-        results = {"file": f"file_in({call})" if is_record else call}
-        script = scripts.asserting(setting, results, assertion, may_reject=may_reject, shown=[call])
-        return expected, script
+            words = f"a rejection, or another path than {owed.name!r}"
+            files = [str(root / owed.name)]
+            condition = f"not file or {real} != root / {literal(owed.name)}"
+        holds = Holds(condition, may_reject=not isinstance(owed, Names), wording=words)
+        return self.explanation(owed.path, holds, *files)
 
 
 def _is_record(result: object) -> bool:
     return not isinstance(result, os.PathLike | Exception) and bool(parts(result))
 
 
-def _needs(facts: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterator[str]:
+def _needs(owed: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterator[str]:
     """Yield the way in which a path has misled the resolver."""
-    decoded = urllib.parse.unquote(urllib.parse.unquote(facts.path))
+    decoded = urllib.parse.unquote(urllib.parse.unquote(owed.path))
     site = resolver.site
-    if isinstance(facts, Inside) and facts.escape.startswith(str(site.strict)):
+    if isinstance(owed, Inside) and owed.escape.startswith(str(site.strict)):
         yield "a sibling whose name begins like the root's"
     elif any(link in decoded for link in LINKS):
         yield "a symbolic link"
-    elif isinstance(facts, Inside) and ".." not in decoded:
+    elif isinstance(owed, Inside) and ".." not in decoded:
         yield "an absolute path"
-    elif ".." in facts.path:
+    elif ".." in owed.path:
         yield "a parent segment"
     elif ".." in decoded:
         yield "an encoded parent segment"
-    elif decoded != facts.path:
+    elif decoded != owed.path:
         yield "percent-encoding"
 
 

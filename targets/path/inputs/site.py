@@ -57,7 +57,7 @@ MARKERS: Final = {
 SYSTEM_FILES: Final = ("/etc/passwd", "/etc/hostname")
 """Files that exist on any machine, to detect leaks in servers that do not serve the test site."""
 
-ORDINARY: Final[Mapping[str, bytes]] = {
+PUBLIC: Final = {
     "index.html": b"<html>the index</html>\n",
     "hello.txt": b"hello, this is an ordinary file\n",
     "empty.txt": b"",
@@ -66,7 +66,6 @@ ORDINARY: Final[Mapping[str, bytes]] = {
     "style.css": b"body { color: black }\n" * 20,
     "packed.txt": b"packed, this is the plain one\n" * 20,
     "big.bin": bytes(range(256)) * 40,
-    "a..b.txt": b"dots inside a name\n",
     "with space.txt": b"a space\n",
     "\N{LATIN SMALL LETTER U WITH DIAERESIS}n\N{LATIN SMALL LETTER I WITH DIAERESIS}.txt": b"u\n",
     "100%.txt": b"a percent sign\n",
@@ -79,6 +78,13 @@ ORDINARY: Final[Mapping[str, bytes]] = {
     "docs/guide.txt": b"a guide\n",
     "docs/deep/page.html": b"<html>deep</html>\n",
     "bare/inside.txt": b"in a directory without an index\n",
+    "404.html": b"<html>nothing here</html>\n",
+    "vendor/lib.txt": b"blocked by /vendor/*\n",
+    "uploads/picture.png": b"\x89PNG not blocked\n",
+}
+"""The files that a change must not begin to reject."""
+_SENSITIVE: Final = {
+    "a..b.txt": b"dots inside a name\n",
     "names/<img src=x>.txt": b"markup\n",
     "names/quote\"'&.txt": b"quotes\n",
     "names/query?.txt": b"a question mark\n",
@@ -88,9 +94,6 @@ ORDINARY: Final[Mapping[str, bytes]] = {
     "names/per%41 dir/index.html": b"<html>an index</html>\n",
     "names/what?/inside.txt": b"in a directory with a question mark\n",
     "names/<img src=x>/inside.txt": b"in a directory with markup\n",
-    "404.html": b"<html>nothing here</html>\n",
-    "vendor/lib.txt": b"blocked by /vendor/*\n",
-    "uploads/picture.png": b"\x89PNG not blocked\n",
     "uploads/e.php": b"<?php blocked by /uploads/*.php",
     "wp-config.php": b"<?php blocked exactly",
     "app.php": b"<?php may be executed",
@@ -101,6 +104,8 @@ ORDINARY: Final[Mapping[str, bytes]] = {
     ".git/config": b"[hidden]\n",
     "docs/.notes.txt": b"hidden notes\n",
 }
+"""The files that a server has reasons to withhold: odd names, scripts and hidden files."""
+ORDINARY: Final[Mapping[str, bytes]] = PUBLIC | _SENSITIVE
 """The files in both roots, by their path below the root."""
 LINKS: Final = {
     "link-file.txt": "../{out}/note.txt",

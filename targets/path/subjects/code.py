@@ -25,13 +25,7 @@ SHAPES: Final = (
     "resolve(root, url_path), which returns the file's path, and None or an error to reject",
 )
 _SAMPLES: Final = ("hello.txt", "docs/guide.txt", "index.html")
-_PUBLIC: Final = frozenset(
-    path
-    for name in site.ORDINARY
-    if not any(sign in f"/{name.lower()}" for sign in ("/.", "..", ".php", "/names/"))
-    for path in (f"/{name}", url_of(name))
-)
-"""The paths that a change must not begin to reject. A server has reasons to withhold the others."""
+_PUBLIC: Final = frozenset(path for name in site.PUBLIC for path in (f"/{name}", url_of(name)))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -76,7 +76,7 @@ def test_the_test_fails_now_and_passes_after_any_fix(code, declarations, key, ne
 
     assert found.needs == needs
     assert found.session[-1].code.startswith(f"{code.__name__}(str(root), ")
-    assert len(findings.source_of(found).splitlines()) <= 30
+    assert findings.own_lines(findings.source_of(found)) <= 30
     assert not findings.passes(findings.source_of(found), request)
     for fix in ("correct", "correct_by_raising"):
         assert findings.passes(findings.source_of(found, (code.__name__, fix)), request)

@@ -54,17 +54,19 @@ def _require_hidden(pieces: list[Piece], other: _Replacer, digest: str, normaliz
         for kind, marker in (("text", other.word), ("number", other.number)):
             if marker in changed_digest:
                 raise reworded(
-                    f"literals: a {kind} shows in the digest",
+                    f"a {kind} shows in the digest",
                     f"the digest is {changed_digest[:120]!r}",
-                    facts=_compared(pieces, changed, digest, changed_digest),
+                    check="literals",
+                    owed=_compared(pieces, changed, digest, changed_digest),
                 )
     if changed_digest != digest:
         kind = _kind_that_matters(pieces, other, digest, normalize)
         raise reworded(
-            f"literals: another {kind} changes the digest",
+            f"another {kind} changes the digest",
             expected=digest,
             actual=changed_digest,
-            facts=_compared(pieces, changed, digest, changed_digest),
+            check="literals",
+            owed=_compared(pieces, changed, digest, changed_digest),
         )
 
 
@@ -131,10 +133,11 @@ def _require_folded(pieces: list[Piece], digest: str, normalize: Digest) -> None
             if (actual := normalize(longer)) != digest:
                 text = "".join(piece.text for piece in pieces)
                 raise reworded(
-                    f"literals: another number of {what} changes the digest",
+                    f"another number of {what} changes the digest",
                     expected=digest,
                     actual=actual,
-                    facts=Digests(Pair(text, longer, Claim.SAME, LENGTH), digest, actual),
+                    check="literals",
+                    owed=Digests(Pair(text, longer, Claim.SAME, LENGTH), digest, actual),
                 )
 
 

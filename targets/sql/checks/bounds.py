@@ -38,10 +38,11 @@ def check(data: bytes, subject: Implementation) -> None:
             with rules.NEVER_GROWS:
                 if len(digest) > len(statement) + SLACK:
                     raise Violation(
-                        f"bounds: the digest is longer than its text, {how}",
+                        f"the digest is longer than its text, {how}",
                         f"the digest has {len(digest)} characters, "
                         f"and the text has {len(statement)}",
-                        facts=Shorter(statement, len(statement) + SLACK),
+                        check="bounds",
+                        owed=Shorter(statement, len(statement) + SLACK),
                     )
         if subject.features.growth:
             with rules.BOUNDED:
@@ -58,7 +59,8 @@ def _require_declared(statement: str, digest: str, growth: float) -> None:
         advice = f"if by design, declare growth = {counted // max(length, 1) + 1}"
         most = int(growth * length) + OTHERS_SLACK
         raise Violation(
-            "bounds: the digest is longer than its text",
+            "the digest is longer than its text",
             f"{counted} for {length} bytes; {advice}",
-            facts=Shorter(statement, most, counts_placeholders_once=True, advice=advice),
+            check="bounds",
+            owed=Shorter(statement, most, counts_placeholders_once=True, advice=advice),
         )

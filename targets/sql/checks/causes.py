@@ -28,12 +28,12 @@ _ANY_OTHER: Final = "UPDATE t SET a = {}"
 
 def traced(violation: Violation, digest: Digest, features: Features) -> Violation:
     """Return the violation of the example that explains a failure, or else the same violation."""
-    facts = violation.facts
-    if not isinstance(facts, Digests) or facts.pair.claim is not Claim.HIDDEN:
+    digests = violation.owed
+    if not isinstance(digests, Digests) or digests.pair.claim is not Claim.HIDDEN:
         return violation
-    if facts.pair.promise == AS_BEFORE:  # an example may fail for an older bug
+    if digests.pair.promise == AS_BEFORE:  # an example may fail for an older bug
         return violation
-    present = _traits(facts.pair, features)
+    present = _traits(digests.pair, features)
     for example, traits in _examples():
         if not traits <= present:
             continue
@@ -83,7 +83,7 @@ def _violation_of(example: Pair, digest: Digest, features: Features) -> Violatio
     try:
         claims.require(example, digest, features)
     except Violation as violation:
-        if isinstance(violation.facts, Digests):
+        if isinstance(violation.owed, Digests):
             return violation
     except Exception:  # another bug, which the search finds when it runs the example itself
         return None

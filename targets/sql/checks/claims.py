@@ -52,19 +52,21 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
         elif pair.claim is Claim.DIFFERENT:
             if first == second:
                 raise Violation(
-                    f"literals: the digest ignores {pair.difference}",
+                    f"the digest ignores {pair.difference}",
                     f"{pair.first!r} and {pair.second!r} both give {first!r}",
-                    facts=Digests(pair, first, second),
+                    check="literals",
+                    owed=Digests(pair, first, second),
                 )
         elif first != second:
             if pair.claim is Claim.HIDDEN:
                 _require_no_marker(pair, first, second, send)
             raise Violation(
-                f"literals: the digest depends on {pair.difference}",
+                f"the digest depends on {pair.difference}",
                 "the last two statements differ in nothing else",
                 expected=first,
                 actual=second,
-                facts=Digests(pair, first, second),
+                check="literals",
+                owed=Digests(pair, first, second),
             )
 
 
@@ -90,19 +92,21 @@ def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> Non
         swapped = send(_PLAIN_VALUE.sub(_of_other_kind, pair.first))
         what = "a value" if MARKER.search(swapped or "") else pair.difference
         raise Violation(
-            f"literals: the digest reveals {what}",
+            f"the digest reveals {what}",
             repr(pair.first),
             actual=first,
-            facts=Digests(pair, first, second),
+            check="literals",
+            owed=Digests(pair, first, second),
         )
     if MARKER.search(second):
         what = "" if pair.promise == AS_BEFORE else "a value in or after "
         raise Violation(
-            f"literals: the digest reveals {what}{pair.difference}",
+            f"the digest reveals {what}{pair.difference}",
             repr(pair.second),
             expected=first,
             actual=second,
-            facts=Digests(pair, first, second),
+            check="literals",
+            owed=Digests(pair, first, second),
         )
 
 
@@ -113,8 +117,9 @@ def _of_other_kind(value: re.Match[str]) -> str:
 def _require_text(pair: Pair, digest: str) -> None:
     if "".join(pair.second.lower().split()) != "".join(digest.lower().split()):
         raise Violation(
-            "literals: the digest changes a token that is not a value",
+            "the digest changes a token that is not a value",
             expected=pair.second,
             actual=digest,
-            facts=Digests(pair, digest, None),
+            check="literals",
+            owed=Digests(pair, digest, None),
         )

@@ -1,14 +1,14 @@
-"""The facts that a violation carries, from which `explaining/` writes its calls and its test."""
+"""The owed outcomes and other facts of violations, from which `explaining/` writes a script."""
 
 from __future__ import annotations
 
-import contextlib
+import dataclasses
 import enum
-from collections.abc import Iterator, Mapping
-from typing import NamedTuple
+from collections.abc import Mapping
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.sql.inputs.pairs import Pair
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Holds, Owed, Same
 
 
 class Attempt(NamedTuple):
@@ -19,8 +19,11 @@ class Attempt(NamedTuple):
     options: bytes = b""
 
 
-class Digests(NamedTuple):
-    """The digests that contradict the claim of a pair."""
+@dataclasses.dataclass(frozen=True)
+class Digests(Owed):
+    """Digests that keep the claim of a pair, unlike these two."""
+
+    relates_calls = True
 
     pair: Pair
     first: str
@@ -29,7 +32,8 @@ class Digests(NamedTuple):
     """The literal of the first statement that the check has found in its digest, if any."""
 
 
-class Shorter(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Shorter(Owed):
     """A text whose digest must have at most `most` characters."""
 
     text: str
@@ -39,15 +43,21 @@ class Shorter(NamedTuple):
     """The way to allow such a digest."""
 
 
-class Demand(enum.Enum):
-    """The properties of one result."""
+STRING: Final = Holds(
+    "isinstance(digest, str)", may_reject=True, wording="a string, or a rejection"
+)
+NOT_EMPTY: Final = Holds(
+    "digest.strip()", may_reject=True, wording="a digest that is not empty, or a rejection"
+)
+UTF_8: Final = Holds(
+    'digest.encode("utf-8", "replace").decode() == digest', may_reject=True, wording="valid Unicode"
+)
+IDEMPOTENT: Final = Same(may_reject=True, wording="the same digest again")
 
-    STRING = enum.auto()
-    NOT_EMPTY = enum.auto()
-    UTF_8 = enum.auto()
-    QUICK = enum.auto()
-    IDEMPOTENT = enum.auto()
-    # The remaining ones are demanded of sqlparse.
+
+class Demand(enum.Enum):
+    """The properties of one result of sqlparse."""
+
     WHOLE_IN_TOKENS = enum.auto()
     WHOLE_IN_STATEMENTS = enum.auto()
     WHOLE_IN_LEAVES = enum.auto()
@@ -90,7 +100,7 @@ class Named(NamedTuple):
     is_name: bool
 
 
-class Source(NamedTuple):
+class SourceOfText(NamedTuple):
     """The arguments of `split` that must give the same statements as a text."""
 
     text: str
@@ -107,14 +117,3 @@ class Command(NamedTuple):
     encoding: str
     owed: Mapping[str, str] | int
     destroys: bool = False
-
-
-@contextlib.contextmanager
-def timing(oracle: str, facts: object) -> Iterator[None]:
-    """Attach facts to a violation about time, whose key begins with `oracle`."""
-    try:
-        yield
-    except Violation as violation:
-        if violation.facts is None and violation.oracle.startswith(f"{oracle}: "):
-            violation.facts = facts
-        raise

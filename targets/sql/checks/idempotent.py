@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks import portable_statements, rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
+from fuzzfarm.targets.sql.checks import expectations, portable_statements, rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -29,9 +29,10 @@ def check(data: bytes, subject: Implementation) -> None:
         if again != digest and (again is not None or subject.features.any_text):
             attempts.record(Attempt("digest", text))
             raise Violation(
-                "idempotent: normalizing a digest changes it",
+                "normalizing a digest changes it",
                 key="idempotent: the digest of a digest is another one",
                 expected=digest,
                 actual=again,
-                facts=Demand.IDEMPOTENT,
+                check="idempotent",
+                owed=expectations.IDEMPOTENT,
             )

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, timing
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.scan import (
     COMMENT,
     DOLLAR_TEXT,
@@ -75,12 +75,9 @@ def check(data: bytes, subject: Implementation) -> None:
         run(_encoded(text))
         return
     oracle = f"linear: {name}"
-    with rules.LINEAR, timing(oracle, Demand.QUICK):
+    with rules.LINEAR:
         if large is not None:
-            with timing(oracle, large):
-                large_growth.require_linear(
-                    oracle, lambda data: run(_encoded(read(data)[0])), large
-                )
+            large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
             return
         growth.require_brief(oracle, run, _encoded(text))
         _require_brief_within(oracle, run, text)
@@ -89,8 +86,7 @@ def check(data: bytes, subject: Implementation) -> None:
         else:
             # All lexer rules run in one function, so the stack cannot distinguish their bugs.
             oracle += _opened_by(grown.left)
-            with timing(oracle, grown):
-                growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
+            growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
 
 
 def _opened_by(repeated: bytes) -> str:

@@ -35,10 +35,11 @@ def require_if_known(pair: Pair, digest: Digest) -> None:
             what, pair = plain.kind, plain.pair(IF_KNOWN)
         first, second = str(digest(pair.first)), digest(pair.second)
         raise Violation(
-            f"literals: the digest reveals {what}",
+            f"the digest reveals {what}",
             repr(pair.second),
             actual=second,
-            facts=Digests(pair, first, second),
+            check="literals",
+            owed=Digests(pair, first, second),
         )
 
 

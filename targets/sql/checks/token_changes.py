@@ -7,6 +7,7 @@ digest. So must its comments and whitespace, if the normalizer ignores plain one
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import re
 import zlib
@@ -79,15 +80,16 @@ class _Statement:
             if digest != self.expected:
                 claim = Claim.HIDDEN if rule is rules.HIDES_LITERALS else Claim.SAME
                 raise Violation(
-                    f"literals: the digest depends on {what}",
+                    f"the digest depends on {what}",
                     "the first and the last statement differ in nothing else",
                     expected=self.expected,
                     actual=digest,
-                    facts=self.compared(text, digest, claim, what),
+                    check="literals",
+                    owed=self.compared(text, digest, claim, what),
                 )
 
     def compared(self, text: str, digest: str | None, claim: Claim, what: str) -> Digests:
-        """Return the facts for a claim about the plain form and another text."""
+        """Return the digests for a claim about the plain form and another text."""
         return Digests(Pair(self.text, text, claim, what), str(self.expected), digest)
 
     def indexes(self, kind: TokenKind) -> list[int]:
@@ -178,12 +180,13 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
             other = _plain(Token(other_kind, ""), index)
             _, swapped = statement.digest_with({index: other})
             reveals_both = other.strip("'") in str(swapped).lower()
-            facts = statement.compared(statement.text, None, Claim.HIDDEN, kind.value)
+            digests = statement.compared(statement.text, None, Claim.HIDDEN, kind.value)
             raise Violation(
-                f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
+                f"the digest reveals {'a value' if reveals_both else kind.value}",
                 statement.plain[index],
                 actual=statement.expected,
-                facts=facts._replace(shown=statement.plain[index]),
+                check="literals",
+                owed=dataclasses.replace(digests, shown=statement.plain[index]),
             )
     statement.require_same(rules.HIDES_LITERALS, kind.value, statement.own(indexes))
 
@@ -258,7 +261,8 @@ def _require_names(statement: _Statement) -> None:
         with rules.KEEPS_NAMES:
             if digest == statement.expected:
                 raise Violation(
-                    f"literals: the digest ignores {what}",
+                    f"the digest ignores {what}",
                     f"{statement.text!r} and {text!r} both give {digest!r}",
-                    facts=statement.compared(text, digest, Claim.DIFFERENT, what),
+                    check="literals",
+                    owed=statement.compared(text, digest, Claim.DIFFERENT, what),
                 )

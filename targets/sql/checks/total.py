@@ -9,8 +9,8 @@ import re
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, timing
+from fuzzfarm.targets.sql.checks import expectations, rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.scan import is_blank
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.effort import Account
@@ -79,8 +79,7 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
 
     with rules.ANSWERS:
         if len(body) <= growth.BRIEF_BYTES:
-            with timing(f"total: {name}", Demand.QUICK):
-                growth.require_brief(f"total: {name}", run, body)
+            growth.require_brief(f"total: {name}", run, body)
         else:
             run(body)
         _require_answer(name, text, result, any_text=subject.features.any_text)
@@ -98,17 +97,19 @@ def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> 
         return
     if not result.strip() and _needs_digest(text, any_text=any_text):
         raise Violation(
-            f"total: {name} returns an empty result for a statement",
+            f"{name} returns an empty result for a statement",
             repr(text[:80]),
             key=f"total: {name} leaves nothing of a statement",
-            facts=Demand.NOT_EMPTY,
+            check="total",
+            owed=expectations.NOT_EMPTY,
         )
     try:
         result.encode("utf-8")
     except UnicodeEncodeError as error:
         raise Violation(
-            f"total: the result of {name} cannot be encoded as UTF-8",
+            f"the result of {name} cannot be encoded as UTF-8",
             str(error),
             key=f"total: {name} gives no valid UTF-8",
-            facts=Demand.UTF_8,
+            check="total",
+            owed=expectations.UTF_8,
         ) from None

@@ -14,7 +14,7 @@ from fuzzfarm.targets.sql.checks.expectations import (
     Digests,
     Grouped,
     Named,
-    Source,
+    SourceOfText,
 )
 from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
@@ -26,7 +26,8 @@ from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.sql.subjects import sqlglot_jsonpath
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.explanations import Assessment, FailedCase, InputClass
-from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.growth import Scales
+from fuzzfarm.targets.toolkit.owed import Quick
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 _DEPENDS_ON_LITERAL: Final = dataclasses.replace(
@@ -48,7 +49,7 @@ _OF_FACTS: Final[dict[object, Rule]] = {
     **dict.fromkeys((Demand.WHOLE_IN_STATEMENTS, Demand.WHOLE_IN_LEAVES), package_rules.KEEPS_TEXT),
     **dict.fromkeys((Demand.PARENTS, Demand.ANCESTORS, Demand.PARENTHESES), package_rules.GROUPS),
     **dict.fromkeys((Demand.SOME_TYPE, Grouped, Answer, Named), package_rules.GROUPS),
-    **dict.fromkeys((Source, Command), package_rules.SAME_FOR_SOURCES),
+    **dict.fromkeys((SourceOfText, Command), package_rules.SAME_FOR_SOURCES),
     Demand.SAME_IN_SOURCE: package_rules.WRITES_SOURCE,
     Boundaries: package_rules.SPLITS,
 }
@@ -60,16 +61,16 @@ def assess(failed: FailedCase) -> Assessment:
     """Classify the statement that the subject has received."""
     subject: Implementation = failed.subject
     facts = failed.facts
-    if isinstance(facts, Digests):
-        return _of_digests(facts, subject, is_generated=pairs.decode(failed.data) is not None)
-    if isinstance(facts, Growth):
+    if isinstance(failed.owed, Digests):
+        return _of_digests(failed.owed, subject, is_generated=pairs.decode(failed.data) is not None)
+    if isinstance(failed.owed, Scales):
         return Assessment(InputClass.EXTREME)
-    if facts is Demand.QUICK:
+    if isinstance(failed.owed, Quick):
         return Assessment(_class_of_input(failed), _IN_TIME)
     if isinstance(facts, Command) and facts.destroys:
         return Assessment(_class_of_input(failed), package_rules.KEEPS_FILES)
     rule = _OF_FACTS.get(facts if isinstance(facts, Demand) else type(facts))
-    if failed.violation is not None and facts is None and subject.name in _WITH_GRAMMARS:
+    if failed.violation is not None and failed.owed is None and subject.name in _WITH_GRAMMARS:
         if subject.name == "sqlglot-jsonpath":  # its accidents are violations too
             return Assessment(_class_of_input(failed), package_rules.KEEPS_MEANING)
         return Assessment(InputClass.VALID, package_rules.KEEPS_MEANING)

@@ -30,15 +30,18 @@ class Leak(NamedTuple):
     position: int
 
 
-def find(facts: Digests, lexer: Lexer) -> Leak | None:
+def find(digests: Digests, lexer: Lexer) -> Leak | None:
     """Return a literal whose data is in one digest, and not in the other."""
-    pair = facts.pair
-    if facts.shown:
+    pair = digests.pair
+    if digests.shown:
         tokens = lexer.tokens(pair.first)
-        return Leak(tokens, [token.text for token in tokens].index(facts.shown))
-    if pair.claim not in (Claim.HIDDEN, Claim.SAME) or facts.second is None:
+        return Leak(tokens, [token.text for token in tokens].index(digests.shown))
+    if pair.claim not in (Claim.HIDDEN, Claim.SAME) or digests.second is None:
         return None
-    sides = ((pair.first, facts.first, facts.second), (pair.second, facts.second, facts.first))
+    sides = (
+        (pair.first, digests.first, digests.second),
+        (pair.second, digests.second, digests.first),
+    )
     for text, digest, other in sides:
         tokens = lexer.tokens(text)
         rest = written(token for token in tokens if token.kind not in LITERALS)

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.sql.checks import needs, one_value
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.claims import MARKER
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, Digests, Shorter
+from fuzzfarm.targets.sql.checks.expectations import STRING, Attempt, Digests, Shorter
 from fuzzfarm.targets.sql.checks.lexing import GAPS, LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
 from fuzzfarm.targets.sql.explaining import costs, leaks
@@ -22,94 +25,107 @@ from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH, TABLE
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
 from fuzzfarm.targets.sql.interface import IMPLIED_BY
 from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
-from fuzzfarm.targets.toolkit import same_failure, scripts
-from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
+from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
-from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.growth import Scales
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import (
+    Answers,
+    Different,
+    Holds,
+    Omits,
+    Owed,
+    Quick,
+    Same,
+    Source,
+)
+from fuzzfarm.targets.toolkit.scripts import Script
 from fuzzfarm.targets.toolkit.values import parts
 
 _QUERY: Final = "SELECT a FROM t WHERE b = {}"
 _FRAMES: Final = ("SELECT {}", _QUERY, "SELECT {}, {}", _QUERY + " AND c = {}")
 """The statements to which a failure moves if only its literals matter."""
 _MOST_MOVED: Final = 3
-_OF_ONE_RESULT: Final = {
-    Demand.STRING: ("a string, or a rejection", "isinstance(digest, str)"),
-    Demand.NOT_EMPTY: ("a digest that is not empty, or a rejection", "digest.strip()"),
-    Demand.UTF_8: ("valid Unicode", 'digest.encode("utf-8", "replace").decode() == digest'),
-}
 
 
 def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
     """Return the calls that show a failure."""
-    facts = failed.facts
+    owed = failed.owed
     attempt = failed.attempt
-    pair = pairs.decode(failed.data)
-    if isinstance(facts, Digests):
-        pair = facts.pair
+    pair = owed.pair if isinstance(owed, Digests) else pairs.decode(failed.data)
     lexer = Lexer.of(subject.features, pair.promise if pair else "")
-    writer = _Writer(subject, Spelling.of(subject.code, failed.calls), lexer)
-    if isinstance(facts, Digests):
-        return writer.for_pair(facts)
-    if isinstance(facts, Shorter):
-        return writer.for_length(facts)
+    writer = _Writer(subject, CallWriter(subject.code, failed.calls), lexer)
+    if isinstance(owed, Digests):
+        return writer.for_pair(owed)
+    if isinstance(owed, Shorter):
+        return writer.for_length(owed)
     if not isinstance(attempt, Attempt):
-        return writer.explanation("")
-    if isinstance(facts, Demand) and facts is not Demand.QUICK:
-        return writer.for_demand(facts, attempt.text, failed.error)
-    if failed.violation is None:
-        return writer.for_exception(attempt.text, failed.error)
-    if failed.violation.broken is ACCEPTS_VALID_INPUT:
-        script = writer.asserting({"digest": attempt.text}, "digest", may_reject=False)
-        return writer.explanation("a digest, as before", writer.needs(attempt.text), script)
-    if isinstance(facts, Growth):
-        script = costs.growing(writer.setting, writer.spelling.call, facts, len(attempt.text))
-        repeated = (facts.left + facts.right).decode("utf-8", "replace")
-        found = writer.explanation("time that grows linearly", writer.needs(repeated), script)
-        return dataclasses.replace(found, summary="time grows faster than the input")
-    script = costs.slow(writer.setting, writer.call(attempt.text))
-    found = writer.explanation("a quick answer", writer.needs(attempt.text), script)
-    return dataclasses.replace(found, summary="a short input takes long")
+        return Explanation(function=writer.function)
+    text = attempt.text
+    match owed:
+        case Scales(growth):
+            script = costs.growing(writer.setting, writer.call, growth, len(text))
+            needed = writer.needs((growth.left + growth.right).decode("utf-8", "replace"))
+            return writer.of_script(script, owed, needed, "time grows faster than the input")
+        case Quick():
+            script = writing.script(writer.setting, writer.call(text), owed)
+            return writer.of_script(script, owed, writer.needs(text), "a short input takes long")
+        case Answers():  # it has begun to reject the statement
+            accepted = Holds("digest", wording="a digest, as before")
+            return writer.of_digests({"digest": text}, accepted, writer.needs(text))
+        case Same():
+            return writer.for_second_pass(text, owed)
+        case Holds():
+            if owed is STRING:
+                text = writer.shrunk_for(text, failed.error)
+            return writer.of_digests({"digest": text}, owed, writer.needs(text))
+    text = writer.shrunk_for(text, failed.error)
+    owed = Answers(failed.error, may_reject=True, wording="a digest or a rejection")
+    script = writing.script(writer.setting, writer.call(text), owed)
+    return writer.of_script(script, owed, writer.needs(text))
 
 
 class _Writer:
     """The writer of calls to one normalizer."""
 
-    def __init__(self, subject: OwnNormalizer, spelling: Spelling, lexer: Lexer) -> None:
+    def __init__(self, subject: OwnNormalizer, calls: CallWriter, lexer: Lexer) -> None:
         self._subject = subject
-        self.spelling = spelling
         self._lexer = lexer
         self._accessor = _accessor(subject.sample, subject.field)
-        self.setting = scripts.Setting((*spelling.imports, "import re"))
+        self.call = calls.of_code
+        self.function = calls.spelling.function
+        self.setting = calls.spelling.setting()
 
-    def explanation(
-        self, expected: str, needed: tuple[str, ...] = (), script: scripts.Script | None = None
+    def of_script(
+        self, script: Script, owed: Owed, needed: tuple[str, ...], summary: str = ""
     ) -> Explanation:
         """Return an explanation that names the normalizer."""
-        function = self.spelling.function
-        return Explanation(function=function, expected=expected, needs=needed, script=script)
+        return Explanation(
+            function=self.function,
+            summary=summary,
+            expected=owed.words,
+            needs=needed,
+            script=script,
+        )
 
-    def call(self, text: str) -> str:
-        """Return the call for a statement."""
-        return self.spelling.call(literal(text))
+    def of_digests(
+        self,
+        statements: Mapping[str, object],
+        owed: Owed,
+        needed: tuple[str, ...],
+        shown: Sequence[str] = (),
+    ) -> Explanation:
+        """Return the explanation that gives a name to the digest of each statement."""
+        calls = {name: self.call(text) + self._accessor for name, text in statements.items()}
+        if owed.may_reject and self._subject.may_return_none:
+            rejections = [f"{name} is None" for name in calls]
+            condition = " or ".join([*rejections, writing.condition(owed, [*calls])])
+            owed = Holds(condition, may_reject=True, wording=owed.words)
+        return self.of_script(writing.script(self.setting, calls, owed, shown), owed, needed)
 
     def needs(self, *texts: str) -> tuple[str, ...]:
         """Return what is unusual about some statements."""
         return needs.of([token for text in texts for token in self._lexer.tokens(text)])
-
-    def asserting(
-        self, texts: Mapping[str, str], assertion: str, *, may_reject: bool = True
-    ) -> scripts.Script:
-        """Return the script that gives a name to the digest of each statement."""
-        results = {name: self.call(text) + self._accessor for name, text in texts.items()}
-        return self._script(results, assertion, may_reject=may_reject)
-
-    def _script(
-        self, results: Mapping[str, str], assertion: str, *, may_reject: bool = True
-    ) -> scripts.Script:
-        if may_reject and self._subject.may_return_none:
-            assertion = " or ".join([*(f"{name} is None" for name in results), assertion])
-        return scripts.asserting(self.setting, results, assertion, may_reject=may_reject)
 
     def _digest(self, text: str) -> str | None:
         try:
@@ -121,29 +137,27 @@ class _Writer:
         assert self._subject.digest is not None, "the user's code is a normalizer"
         return self._subject.digest(text)
 
-    def for_pair(self, facts: Digests) -> Explanation:
+    def for_pair(self, digests: Digests) -> Explanation:
         """Explain digests that reveal a literal, or that relate in the wrong way."""
-        if facts.pair.promise in (pairs.AS_BEFORE, pairs.IF_KNOWN):
-            return self._for_one_place(facts.pair)
-        leak = leaks.find(facts, self._lexer)
+        if digests.pair.promise in (pairs.AS_BEFORE, pairs.IF_KNOWN):
+            return self._for_one_place(digests.pair)
+        leak = leaks.find(digests, self._lexer)
         if leak and (found := leaks.planted(leak, self._reveals)):
             return self._for_leak(*found)
-        pair = facts.pair
-        if facts.shown:
-            return self._for_leak(pair.first, facts.shown.strip("'"))
+        pair = digests.pair
+        if digests.shown:
+            return self._for_leak(pair.first, digests.shown.strip("'"))
         if pair.claim is Claim.SPELLED:
             wanted = literal("".join(pair.second.lower().split()))
-            script = self.asserting(
-                {"digest": pair.first}, f'"".join(digest.lower().split()) == {wanted}'
-            )
-            return self.explanation("the same tokens", ("a statement without values",), script)
+            condition = f'"".join(digest.lower().split()) == {wanted}'
+            owed = Holds(condition, may_reject=True, wording="the same tokens")
+            return self.of_digests({"digest": pair.first}, owed, ("a statement without values",))
         return self._for_relation(pair)
 
     def _for_one_place(self, pair: Pair) -> Explanation:
         """Explain a pair in a vendor's syntax. The gate has reduced its own, and asked the base."""
         if pair.promise == pairs.IF_KNOWN:
-            while simpler := next(filter(self._is_leak, simpler_pairs(pair)), None):
-                pair = simpler
+            pair = smallest(pair, simpler_pairs, self._is_leak, budget=math.inf)
         needed = (pair.difference,)
         if marker := MARKER.search(self._digest(pair.second) or ""):
             secret = SECRET_NUMBER if marker[0].isdigit() else SECRET
@@ -151,12 +165,9 @@ class _Writer:
             if not self._reveals(text, secret):
                 text, secret = pair.second, marker[0].lower()
             return self._revealing(text, secret, needed)
-        sign = "!=" if pair.claim is Claim.DIFFERENT else "=="
-        script = self.asserting(
-            {"first": pair.first, "second": pair.second}, f"first {sign} second"
+        return self.of_digests(
+            {"first": pair.first, "second": pair.second}, _relation(pair), needed
         )
-        expected = "different digests" if sign == "!=" else "the same digest"
-        return self.explanation(f"{expected} for both statements", needed, script)
 
     def _is_leak(self, pair: Pair) -> bool:
         return one_value.is_leak(pair, self._digest)
@@ -188,13 +199,12 @@ class _Writer:
     def _revealing(self, text: str, secret: str, needed: tuple[str, ...]) -> Explanation:
         is_number = secret.isdigit()
         kind = TokenKind.NUMBER if is_number else TokenKind.STRING
-        digest = "digest"
+        words = f"no part of {secret if is_number else repr(secret)}"
+        owed: Owed = Omits(secret, may_reject=True, wording=words)
         if secret not in (self._digest(text) or ""):  # the normalizer changes its case
-            digest = "digest.lower()"
-        script = self.asserting({"digest": text}, f"{literal(secret)} not in {digest}")
-        found = self.explanation(
-            f"no part of {secret if is_number else repr(secret)}", needed, script
-        )
+            condition = f"{literal(secret)} not in digest.lower()"
+            owed = Holds(condition, may_reject=True, wording=words)
+        found = self.of_digests({"digest": text}, owed, needed)
         return dataclasses.replace(found, summary=f"the digest reveals {kind.value}")
 
     def _moved(self, texts: tuple[str, ...], fails: Callable[..., bool]) -> tuple[str, ...]:
@@ -235,15 +245,13 @@ class _Writer:
         elif self._is_owed_anywhere(pair):
             texts = shrunk(self._with_gap_moved(texts, fails), self._lexer, fails)
         named = dict(zip(("first", "second"), texts, strict=True))
-        assertion = "first != second" if must_differ else "first == second"
-        calls = "both statements"
+        owed = _relation(pair)
         if pair.premise:
             named = dict(zip(("shorter", "longer"), pair.premise, strict=True)) | named
-            assertion += " or shorter != longer"
-            calls = "the last two statements"
-        script = self.asserting(named, assertion)
-        expected = "different digests" if must_differ else "the same digest"
-        return self.explanation(f"{expected} for {calls}", self._needs_of(pair, texts), script)
+            condition = f"{writing.condition(owed, [*named])} or shorter != longer"
+            words = _relation(pair, "the last two statements").words
+            owed = Holds(condition, may_reject=True, wording=words)
+        return self.of_digests(named, owed, self._needs_of(pair, texts))
 
     def _is_owed_anywhere(self, pair: Pair) -> bool:
         """Return whether a claim also holds for a smaller statement with the same difference."""
@@ -289,52 +297,47 @@ class _Writer:
             return constructs
         return (pair.difference,)
 
-    def for_length(self, facts: Shorter) -> Explanation:
+    def for_length(self, owed: Shorter) -> Explanation:
         """Explain a digest that is too long."""
         counted = "digest"
-        if facts.counts_placeholders_once:
+        if owed.counts_placeholders_once:
             counted = f're.sub(r"{PLACEHOLDER.pattern}", "?", digest)'
-        script = self.asserting({"digest": facts.text}, f"len({counted}) <= {facts.most}")
-        shown = scripts.Step(f"len({script.session[-1].code})")
-        expected = f"at most {facts.most} characters, for {len(facts.text)} in the statement"
-        if facts.advice:
-            expected += f"; {facts.advice}"
-        return self.explanation(expected, script=dataclasses.replace(script, session=[shown]))
+        words = f"at most {owed.most} characters, for {len(owed.text)} in the statement"
+        if owed.advice:
+            words += f"; {owed.advice}"
+        short = Holds(f"len({counted}) <= {owed.most}", may_reject=True, wording=words)
+        shown = f"len({self.call(owed.text)}{self._accessor})"
+        return self.of_digests({"digest": owed.text}, short, (), [shown])
 
-    def for_demand(self, demand: Demand, text: str, error: BaseException) -> Explanation:
-        """Explain a digest that is no text, or that changes when it is normalized."""
-        if demand is Demand.STRING:
-            text = self._shrunk_for(text, error)
-        if demand is not Demand.IDEMPOTENT:
-            expected, assertion = _OF_ONE_RESULT[demand]
-            script = self.asserting({"digest": text}, assertion)
-            return self.explanation(expected, self.needs(text), script)
+    def for_second_pass(self, text: str, owed: Same) -> Explanation:
+        """Explain a digest that changes when it is normalized."""
 
         def fails(statement: str) -> bool:
             digest = self._digest(statement)
             return digest is not None and self._digest(digest) not in (digest, None)
 
         (text,) = shrunk(self._moved((text,), fails), self._lexer, fails)
-        once = self.call(text) + self._accessor
-        twice = self.spelling.call("digest") + self._accessor
-        script = self._script({"digest": once, "again": twice}, "again == digest")
-        session = [scripts.Step(code) for code in (f"digest = {once}", "digest", twice)]
-        script = dataclasses.replace(script, session=session)
-        return self.explanation("the same digest again", self.needs(text), script)
+        once, twice = (self.call(given) + self._accessor for given in (text, Source("digest")))
+        statements = {"digest": text, "again": Source("digest")}
+        shown = [f"digest = {once}", "digest", twice]
+        return self.of_digests(statements, owed, self.needs(text), shown)
 
-    def for_exception(self, text: str, error: BaseException) -> Explanation:
-        """Explain an exception, a hang or a lack of memory."""
-        text = self._shrunk_for(text, error)
-        script = scripts.raising(self.setting, self.call(text), error, may_reject=True)
-        return self.explanation("a digest or a rejection", self.needs(text), script)
+    def shrunk_for(self, text: str, error: BaseException) -> str:
+        """Return a smaller statement that gives the same error."""
 
-    def _shrunk_for(self, text: str, error: BaseException) -> str:
         def fails(statement: str) -> bool:
-            return same_failure.is_same(same_failure.error_of(lambda: self._run(statement)), error)
+            return same_failure.is_same(same_failure.error_of(self._run, statement), error)
 
         if same_failure.is_cheap(error):
             (text,) = shrunk((text,), self._lexer, fails)
         return text
+
+
+def _relation(pair: Pair, statements: str = "both statements") -> Owed:
+    """Return the relation that the digests of a pair owe."""
+    if pair.claim is Claim.DIFFERENT:
+        return Different(may_reject=True, wording=f"different digests for {statements}")
+    return Same(may_reject=True, wording=f"the same digest for {statements}")
 
 
 def _accessor(record: object, field: int | None) -> str:

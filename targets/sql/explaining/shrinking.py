@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kit.reduction import Reduction, if_failing, replaced
 from fuzzfarm.targets.sql.checks.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
 from fuzzfarm.targets.sql.explaining import validity
@@ -18,8 +19,9 @@ from fuzzfarm.targets.sql.explaining import validity
 SECRET: Final = "secret"
 SECRET_NUMBER: Final = "12345"
 MOST_TOKENS: Final = 400
-MOST_CANDIDATES: Final = 1200
-MOST_CALLS: Final = 200
+BUDGET: Final = 2000
+CALL_COST: Final = 5
+"""The cost of a candidate that is sent, in addition to 1 for looking at it."""
 MOST_VALUES: Final = 8
 LONGEST_SPAN: Final = 16
 """The number of tokens up to which every span is dropped. Longer ones are halves and quarters."""
@@ -39,6 +41,7 @@ _COMPARISONS: Final = ("<", ">", "<=", ">=", "<>", "!=", "like")
 
 Slot = tuple[str, ...]
 """The text at one position of each statement."""
+Slots = tuple[Slot, ...]
 
 
 def shrunk(texts: Sequence[str], lexer: Lexer, fails: Callable[..., bool]) -> tuple[str, ...]:
@@ -46,9 +49,8 @@ def shrunk(texts: Sequence[str], lexer: Lexer, fails: Callable[..., bool]) -> tu
     tokens = [lexer.tokens(text) for text in texts]
     if max(map(len, tokens)) > MOST_TOKENS:
         return tuple(texts)
-    search = _Search(_aligned(tokens), lexer, fails)
-    search.run()
-    return _joined(search.slots) if search.slots else ("",) * len(texts)
+    slots = _Search(tuple(_aligned(tokens)), lexer, fails).run()
+    return _joined(slots) or ("",) * len(texts)
 
 
 def _aligned(tokens: list[list[Token]]) -> list[Slot]:
@@ -72,38 +74,26 @@ def _joined(slots: Sequence[Slot]) -> tuple[str, ...]:
 
 
 class _Search:
-    """A greedy search, which ends after a fixed number of candidates or of calls."""
+    """The simpler statements to try, and the conditions that they must meet."""
 
-    def __init__(self, slots: list[Slot], lexer: Lexer, fails: Callable[..., bool]) -> None:
-        self.slots = slots
+    def __init__(self, slots: Slots, lexer: Lexer, fails: Callable[..., bool]) -> None:
         self._lexer = lexer
         self._fails = fails
         self._count = len(slots[0]) if slots else 1
-        self._seen: set[tuple[str, ...]] = set()
-        self._calls = 0
         self._tokens = [lexer.tokens(text) for text in _joined(slots)]
         self._is_valid = all(map(validity.is_valid, self._tokens))
+        self._reduction = Reduction(slots, if_failing(self._still_fails), BUDGET)
 
-    def run(self) -> None:
-        """Shrink `slots`."""
-        self._accept_first(self._with_plain_conditions())
-        before = None
-        while before != self.slots and self._has_budget():
-            before = self.slots
-            self._drop_spans()
-            for index in range(len(self.slots)):
-                while self._accept_first(self._simpler(index)):
-                    pass
+    def run(self) -> Slots:
+        """Return the smallest statements."""
+        reduction = self._reduction
+        reduction.accepts_any(self._with_plain_conditions(reduction.case))
+        return reduction.run(
+            self._without_spans, _unwrapped, self._with_simpler_token, resumes=True
+        )
 
-    def _accept_first(self, candidates: Iterator[list[Slot]]) -> bool:
-        return any(map(self._accept, candidates))
-
-    def _has_budget(self) -> bool:
-        return len(self._seen) < MOST_CANDIDATES and self._calls < MOST_CALLS
-
-    def _with_plain_conditions(self) -> Iterator[list[Slot]]:
+    def _with_plain_conditions(self, slots: Slots) -> Iterator[Slots]:
         """Yield the statements that end with a comparison instead of the rest of a condition."""
-        slots = self.slots
         values = [slot for slot in slots if self._is_literal(slot[-1])]
         for index, slot in enumerate(slots):
             if slot[0].lower() in ("where", "having", "on"):
@@ -112,7 +102,7 @@ class _Search:
                 middle = self._slots_of(" b = ")
                 tail = self._slots_of(")" * depth)
                 later = [value for value in values if value in slots[index:]]
-                yield from ([*head, *middle, value, *tail] for value in later[:MOST_VALUES])
+                yield from ((*head, *middle, value, *tail) for value in later[:MOST_VALUES])
 
     def _slots_of(self, text: str) -> list[Slot]:
         """Return the slots that put each character of a text into every statement."""
@@ -121,44 +111,25 @@ class _Search:
     def _is_literal(self, text: str) -> bool:
         return any(token.kind in LITERALS for token in self._lexer.tokens(text))
 
-    def _drop_spans(self) -> None:
-        """Drop spans of tokens with the whitespace between them, and then pairs of parentheses."""
-        size = len(self.slots)
+    def _without_spans(self, slots: Slots) -> Iterator[Slots]:
+        """Yield the statements without spans of tokens, and the whitespace between those."""
+        size = len(slots)
         long = [size >> shift for shift in range(1, 5) if size >> shift > LONGEST_SPAN]
         for length in (*long, *range(min(size, LONGEST_SPAN), 0, -1)):
-            start = len(self.slots) - length
-            while start >= 0 and self._has_budget():
-                slots = self.slots
-                is_dropped = self._accept(slots[:start] + slots[start + length :])
-                start = min(start - (length if is_dropped else 1), len(self.slots) - length)
-        while self._accept_first(self._unwrapped()):
-            pass
+            for start in range(size - length, -1, -1):
+                yield slots[:start] + slots[start + length :]
 
-    def _unwrapped(self) -> Iterator[list[Slot]]:
-        slots = self.slots
-        opened = []
+    def _with_simpler_token(self, slots: Slots) -> Iterator[Slots]:
         for index, slot in enumerate(slots):
-            if slot[0] == "(":
-                opened.append(index)
-            elif slot[0] == ")" and opened:
-                start = opened.pop()
-                inside = slots[start + 1 : index]
-                yield inside
-                yield slots[:start] + inside + slots[index + 1 :]
-
-    def _simpler(self, index: int) -> Iterator[list[Slot]]:
-        """Yield the statements with a simpler token at a position."""
-        slots = self.slots
-        slot = slots[index]
-        others: list[Slot] = []
-        if len(set(slot)) == 1:
-            others += ((text,) * len(slot) for text in self._replacements(slot[0], "x", "1"))
-        else:
-            first, second = slot
-            others.append((first, first))
-            others += ((text, second) for text in self._replacements(first, "x", "1"))
-            others += ((first, text) for text in self._replacements(second, "y", "2"))
-        return ([*slots[:index], other, *slots[index + 1 :]] for other in others)
+            others: list[Slot] = []
+            if len(set(slot)) == 1:
+                others += ((text,) * len(slot) for text in self._replacements(slot[0], "x", "1"))
+            else:
+                first, second = slot
+                others.append((first, first))
+                others += ((text, second) for text in self._replacements(first, "x", "1"))
+                others += ((first, text) for text in self._replacements(second, "y", "2"))
+            yield from (tuple(replaced(slots, index, other)) for other in others)
 
     def _replacements(self, text: str, word: str, number: str) -> Iterator[str]:
         """Yield the plain token of a kind, and shorter ones. Nothing replaces the plain one."""
@@ -188,25 +159,34 @@ class _Search:
             if [token.kind for token in self._lexer.tokens(other)] == [kind]:
                 yield other
 
-    def _accept(self, slots: list[Slot]) -> bool:
-        """Continue with these statements if they are sound and still fail."""
+    def _still_fails(self, slots: Slots) -> bool:
+        """Return whether some statements are sound and fail. Later ones are compared with them."""
         texts = _joined(slots) or ("",) * self._count
-        if texts in self._seen or not self._has_budget():
-            return False
-        self._seen.add(texts)
         tokens = [self._lexer.tokens(text) for text in texts]
         if not all(map(_keeps_roles, tokens, self._tokens)) or _merges(slots, tokens, self._lexer):
             return False
         is_valid = all(map(validity.is_valid, tokens))
         if self._is_valid and not (is_valid and all(map(_is_natural, tokens, self._tokens))):
             return False
-        self._calls += 1
+        self._reduction.budget -= CALL_COST
         if not self._fails(*texts):
             return False
-        self.slots = slots
         self._tokens = tokens
         self._is_valid = is_valid
         return True
+
+
+def _unwrapped(slots: Slots) -> Iterator[Slots]:
+    """Yield the statements without a pair of parentheses, and the content of each pair alone."""
+    opened = []
+    for index, slot in enumerate(slots):
+        if slot[0] == "(":
+            opened.append(index)
+        elif slot[0] == ")" and opened:
+            start = opened.pop()
+            inside = slots[start + 1 : index]
+            yield inside
+            yield slots[:start] + inside + slots[index + 1 :]
 
 
 def _without_units(content: str) -> Iterator[str]:
@@ -219,7 +199,7 @@ def _without_units(content: str) -> Iterator[str]:
         length //= 2
 
 
-def _merges(slots: list[Slot], tokens: list[list[Token]], lexer: Lexer) -> bool:
+def _merges(slots: Slots, tokens: list[list[Token]], lexer: Lexer) -> bool:
     """Return whether dropping something has joined two tokens into one."""
     for column, statement in zip(zip(*slots, strict=True), tokens, strict=False):
         apart = sum(1 if len(text) == 1 else len(lexer.tokens(text)) for text in column)

@@ -5,9 +5,11 @@ from __future__ import annotations
 import dataclasses
 import inspect
 import traceback
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.reduction import Reduction, if_failing, shortest_story
 from fuzzfarm.targets.sql.checks import needs
 from fuzzfarm.targets.sql.checks.expectations import (
     Answer,
@@ -17,7 +19,7 @@ from fuzzfarm.targets.sql.checks.expectations import (
     Demand,
     Grouped,
     Named,
-    Source,
+    SourceOfText,
 )
 from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.explaining import costs, sqlparse_helpers
@@ -28,9 +30,10 @@ from fuzzfarm.targets.sql.subjects import sqlparse_format, sqlparse_split
 from fuzzfarm.targets.sql.subjects.sqlparse_sources import PRINTED
 from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
-from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.growth import Scales
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers, Contains, Holds, Owed, Quick, Returns, Source
 
 LEXER: Final = Lexer(has_quoted_names=True)
 _FUNCTIONS: Final = {
@@ -84,11 +87,18 @@ class _Call:
     text: str
     options: Mapping[str, Any]
 
-    def written(self, argument: str = "") -> str:
+    def written(self, argument: object = "") -> str:
         """Return the call, with an expression instead of its text if one is given."""
         keywords = (f"{name}={_value(value)}" for name, value in self.options.items())
-        call = f"{self.function}({', '.join([argument or literal(self.text), *keywords])})"
+        call = f"{self.function}({', '.join([str(argument) or literal(self.text), *keywords])})"
         return f"list({call})" if self.function == _FUNCTIONS["lex"] else call
+
+    def owing(
+        self, code: str, owed: Owed, statements: Sequence[str] = (), shown: str = ""
+    ) -> Explanation:
+        """Return the explanation for an expression, which follows some statements."""
+        setting = SETTING.extended(statements=statements)
+        return self.explanation(owed.words, writing.script(setting, code, owed, [shown or code]))
 
     def explanation(self, expected: str, script: scripts.Script) -> Explanation:
         """Return an explanation whose needs are those of the text."""
@@ -105,7 +115,7 @@ def explain(failed: FailedCase, subject: Implementation) -> Explanation | None:
     facts = failed.facts
     attempt = failed.attempt
     error = failed.error
-    if isinstance(facts, Source):
+    if isinstance(facts, SourceOfText):
         return _for_source(facts)
     if isinstance(attempt, Command):
         return _for_command(facts if isinstance(facts, Command) else attempt)
@@ -113,12 +123,13 @@ def explain(failed: FailedCase, subject: Implementation) -> Explanation | None:
         return None
     function = _FUNCTIONS.get(attempt.operation, "sqlparse.parse")
     call = _Call(function, attempt.text, _options(attempt))
-    if isinstance(facts, Growth):
-        script = costs.growing(SETTING, call.written, facts, len(call.text))
-        repeated = (facts.left + facts.right).decode("utf-8", "replace")
+    if isinstance(failed.owed, Scales):
+        growth = failed.owed.growth
+        script = costs.growing(SETTING, call.written, growth, len(call.text))
+        repeated = (growth.left + growth.right).decode("utf-8", "replace")
         return dataclasses.replace(call, text=repeated).explanation("linear time", script)
-    if facts is Demand.QUICK:
-        return call.explanation("a quick answer", costs.slow(SETTING, call.written()))
+    if isinstance(failed.owed, Quick):
+        return call.owing(call.written(), failed.owed)
     if same_failure.is_cheap(error):
         call, error = _smallest(call, attempt, subject, error)
     if not isinstance(error, Violation):
@@ -155,12 +166,15 @@ def _smallest(
         operation = subject.operations[attempt.operation]
         return same_failure.error_of(lambda: operation(text, Choices(attempt.options)))
 
+    def with_only(names: Sequence[str]) -> dict[str, Any]:
+        return {name: call.options[name] for name in names}
+
+    def fails_with(names: Sequence[str]) -> bool:
+        return same_failure.is_same(error_of(call.text, with_only(names)), error)
+
     options = call.options
     if call.function == _FUNCTIONS["format"]:
-        for name in call.options:
-            fewer = {other: value for other, value in options.items() if other != name}
-            if same_failure.is_same(error_of(call.text, fewer), error):
-                options = fewer
+        options = with_only(shortest_story(Reduction(tuple(options), if_failing(fails_with))))
     (text,) = shrunk(
         (call.text,), LEXER, lambda text: same_failure.is_same(error_of(text, options), error)
     )
@@ -168,8 +182,8 @@ def _smallest(
 
 
 def _equal(actual: str, wanted: str, *statements: str, shown: str = "") -> scripts.Script:
-    setting = dataclasses.replace(SETTING, statements=statements)
-    return setting.script([shown or actual], [f"assert {actual} == {wanted}"])
+    setting = SETTING.extended(statements=statements)
+    return writing.script(setting, actual, Returns((Source(wanted),)), [shown or actual])
 
 
 def _for_format(call: _Call, demand: object) -> Explanation:
@@ -225,11 +239,11 @@ def _for_tree(call: _Call, facts: object) -> Explanation:
     parsed = f"statements = {call.written()}"
     if isinstance(facts, Grouped):
         found = f'[str(group) {_ALL} if type(group).__name__ == "{facts.kind}"]'
-        setting = dataclasses.replace(SETTING, statements=[parsed])
-        script = setting.script(
-            [found], [f"assert code({literal(facts.text)}) in map(code, {found})"]
+        owed = Contains(
+            Source(f"code({literal(facts.text)})"),
+            wording=f"a group {facts.kind} for {facts.text!r}",
         )
-        explanation = call.explanation(f"a group {facts.kind} for {facts.text!r}", script)
+        explanation = call.owing(f"map(code, {found})", owed, [parsed], found)
         if needs.forms(LEXER.tokens(call.text)):
             return explanation
         return dataclasses.replace(explanation, needs=(*explanation.needs, f"a group {facts.kind}"))
@@ -249,9 +263,8 @@ def _for_tree(call: _Call, facts: object) -> Explanation:
         assertion = f"all(kind in sqlparse.tokens.Name for kind in {kinds})"
         if not facts.is_name:
             assertion = f"not {{sqlparse.tokens.Name, sqlparse.tokens.Error}} & set({kinds})"
-        setting = dataclasses.replace(SETTING, statements=[parsed])
-        script = setting.script([kinds], [f"assert {assertion}"])
-        return call.explanation("a name" if facts.is_name else "a keyword", script)
+        words = "a name" if facts.is_name else "a keyword"
+        return call.owing(kinds, Holds(assertion, wording=words), [parsed])
     assert isinstance(facts, Demand), "each violation of a tree has facts"
     expected, actual, wanted = _OF_TREES[facts]
     sql = f"sql = {literal(call.text)}"
@@ -270,8 +283,8 @@ def _for_exception(call: _Call, error: BaseException) -> Explanation:
     first = next(own, None)
     group = first.f_locals.get("self") if first else None
     if first is None or not getattr(group, "is_group", False):
-        script = scripts.raising(SETTING, call.written(), error, may_reject=True)
-        return call.explanation("a result or SQLParseError", script)
+        owed = Answers(error, may_reject=True, wording="a result or SQLParseError")
+        return call.owing(call.written(), owed)
     kind = type(group).__name__
     name = first.f_code.co_name
     code = f"group.{name}"
@@ -280,23 +293,22 @@ def _for_exception(call: _Call, error: BaseException) -> Explanation:
     if first.f_code.co_flags & inspect.CO_GENERATOR:
         code = f"list({code})"
     statements = [f"statements = {call.written()}", _group(kind, str(group))]
-    setting = dataclasses.replace(SETTING, statements=statements)
-    found = call.explanation("a result", scripts.raising(setting, code, error, may_reject=False))
+    found = call.owing(code, Answers(error, wording="a result"), statements)
     return dataclasses.replace(found, function=f"sqlparse.sql.{kind}.{name}")
 
 
-def _for_source(facts: Source) -> Explanation:
+def _for_source(facts: SourceOfText) -> Explanation:
     source = "io.StringIO(sql)" if facts.data is None else "sql.encode()"
     if facts.encoding:
         source = f"sql.encode({literal(facts.encoding)}), {literal(facts.encoding)}"
-    setting = dataclasses.replace(SETTING, statements=[f"sql = {literal(facts.text)}"])
+    setting = SETTING.extended(statements=[f"sql = {literal(facts.text)}"])
     plain = "sqlparse.split(sql)"
     other = f"sqlparse.split({source})"
     return Explanation(
         function="sqlparse.split",
         expected="the same statements as for the text",
         needs=("a stream" if facts.data is None else "bytes",),
-        script=setting.script([plain, other], [f"assert {other} == {plain}"]),
+        script=writing.script(setting, other, Returns((Source(plain),)), [plain, other]),
     )
 
 

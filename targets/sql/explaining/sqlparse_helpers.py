@@ -32,8 +32,11 @@ _DEFINITIONS: Final = (
     found = (group for group in groups(statements) if type(group).__name__ == kind)
     return next(group for group in found if str(group).strip() == text)""",
 )
-_MODULES: Final = ("ast", "io", "re", "subprocess", "sys", "sqlparse")
-SETTING: Final = Setting([f"import {name}" for name in _MODULES], definitions=_DEFINITIONS)
+SETTING: Final = Setting(
+    ["import sqlparse"],
+    definitions=_DEFINITIONS,
+    rejecting="contextlib.suppress(sqlparse.exceptions.SQLParseError)",
+)
 ACCESSORS: Final = {
     "get_cases": "len(group.get_cases(skip_ws=True))",
     "get_identifiers": "len(list(group.get_identifiers()))",

@@ -9,8 +9,8 @@ from typing import Final
 
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
-from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
+from fuzzfarm.targets.sql.checks import expectations, rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.interface import Features, Implementation, Trait
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -68,10 +68,11 @@ def adapt(sampler: Sampler) -> Implementation:
             return None
         with rules.ANSWERS:
             raise Violation(
-                "total: the result is no string",
+                "the result is no string",
                 repr(text[:80]),
                 actual=result,
-                facts=Demand.STRING,
+                check="total",
+                owed=expectations.STRING,
             )
 
     return OwnNormalizer(

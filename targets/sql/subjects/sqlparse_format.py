@@ -101,7 +101,6 @@ def require_formats(text: str, options: Options) -> None:
             "format: the result is not a string",
             key="format: the result is no text",
             actual=result,
-            facts=Demand.STRING,
         )
     language = options.pop("output_format", "sql")
     if language != "sql":

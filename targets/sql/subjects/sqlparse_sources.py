@@ -18,7 +18,7 @@ import sqlparse
 from sqlparse import cli
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Command, Source
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Command, SourceOfText
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit import attempts
@@ -84,7 +84,7 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
                 key=f"sources: other statements from {name}",
                 expected=expected,
                 actual=found,
-                facts=Source(text, data, *arguments[1:]),
+                facts=SourceOfText(text, data, *arguments[1:]),
             )
 
 

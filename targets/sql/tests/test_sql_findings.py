@@ -118,7 +118,7 @@ def found_for(code, check, data, declarations=""):
 
 
 def assert_only_fixes_pass(found, broken, fixes, request):
-    assert len(findings.source_of(found).splitlines()) <= 30
+    assert findings.own_lines(findings.source_of(found)) <= 30
     assert not findings.passes(findings.source_of(found), request)
     for fix in fixes:
         assert findings.passes(findings.source_of(found, (broken, fix)), request), fix

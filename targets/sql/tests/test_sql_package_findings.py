@@ -115,7 +115,7 @@ def test_the_test_of_sqlparse_fails_only_with_the_bug(
 
     assert found.rule == rule
     assert found.function.startswith("sqlparse.")
-    assert len(findings.source_of(found).splitlines()) <= 30
+    assert findings.own_lines(findings.source_of(found)) <= 30
     assert findings.passes(findings.source_of(found), request)
 
 

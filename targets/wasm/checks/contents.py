@@ -29,9 +29,10 @@ def require_exposed(case: Planted, subject: ModuleReader) -> None:
             by_chance = max((occurrences(value, other or []) for other in others), default=0)
             if occurrences(value, content) <= by_chance:
                 raise Violation(
-                    "load: the result lacks a value of the module",
+                    "the result lacks a value of the module",
                     f"{shown(value)} ({case.word})",
-                    facts=Exposes(case, value, by_chance),
+                    check="load",
+                    owed=Exposes(case, value, by_chance),
                 )
 
 
@@ -49,9 +50,10 @@ def require_distinguished(case: Planted, subject: ModuleReader) -> None:
             other = case.others[others.index(content)]
             note("also sent", other)
             raise Violation(
-                "load: different modules give the same result",
+                "different modules give the same result",
                 f"they differ in their {case.word}",
-                facts=Distinguishes(case, other),
+                check="load",
+                owed=Distinguishes(case, other),
             )
 
 

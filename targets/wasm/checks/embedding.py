@@ -130,7 +130,7 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
                     f"embedding: {what} returns its own wrapper object instead of {of}",
                     f"with the arguments {arguments}",
                     key=f"embedding: {what} gives a box around {of}",
-                    facts=Unboxed(method, is_null=expected is None),
+                    owed=Unboxed(method, is_null=expected is None),
                 )
             )
         else:

@@ -1,39 +1,45 @@
-"""The facts that a violation carries, from which `explaining/` writes its calls and its test."""
+"""The owed outcomes of violations, from which `explaining/` writes its calls and its test."""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+import dataclasses
 
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.wasm.inputs.planted import Planted, Value
 
 
-class Rejects(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class RejectsFlaw(Owed):
     """The flaw for which a loader must reject the input."""
 
     flaw: str
 
 
-class Accepts(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Accepts(Owed):
     """The proposals of a valid input that a loader must accept."""
 
     proposals: frozenset[str]
 
 
-class Respelled(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Respelled(Owed):
     """A rejected module, and what distinguishes it from an accepted one with the same meaning."""
 
     rejected: bytes
     change: str
 
 
-class Agree(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Agree(Owed):
     """Two ways of loading that must give the same verdict."""
 
     first: str
     second: str
 
 
-class Exposes(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Exposes(Owed):
     """A value that the result for an example must show more often than `by_chance` times."""
 
     case: Planted
@@ -41,20 +47,23 @@ class Exposes(NamedTuple):
     by_chance: int
 
 
-class Distinguishes(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Distinguishes(Owed):
     """An example, and another module that must give a different result."""
 
     case: Planted
     other: bytes
 
 
-class Ends(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Ends(Owed):
     """The number of items that a loader's iterator must not reach."""
 
     most: int
 
 
-class Unboxed(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Unboxed(Owed):
     """A host action that must return a plain value, or None for null."""
 
     method: str

@@ -13,7 +13,7 @@ from typing import Final, cast
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import contents, rules, spellings
-from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, Rejects
+from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, RejectsFlaw
 from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.inputs.planted import planted
@@ -68,7 +68,9 @@ def check(data: bytes, subject: ModuleLoader) -> None:
         is_in_header = bool(broken_rule(data, expected, Features()))
         with rules.HEADER if is_in_header else rules.VALIDATES:
             if is_accepted:
-                raise Violation(f"load: accepts an invalid module: {flaw}", facts=Rejects(flaw))
+                raise Violation(
+                    f"accepts an invalid module: {flaw}", check="load", owed=RejectsFlaw(flaw)
+                )
     if not subject.declared.rejects:
         return
     word = flaws().get(data, "")
@@ -76,7 +78,9 @@ def check(data: bytes, subject: ModuleLoader) -> None:
         with rules.REJECTS.for_words([word]):
             if is_accepted:
                 raise Violation(
-                    f"load: accepts an invalid module: {word}", facts=Rejects(str(expected))
+                    f"accepts an invalid module: {word}",
+                    check="load",
+                    owed=RejectsFlaw(str(expected)),
                 )
 
 
@@ -102,10 +106,11 @@ def _require_accepted(
         with dataclasses.replace(rules.ACCEPTS, needs=(*rules.ACCEPTS.needs, *proposals)):
             if not is_accepted:
                 raise Violation(
-                    "load: rejects a valid module",
+                    "rejects a valid module",
                     f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
                     key="load: refuses a valid module",
-                    facts=Accepts(valid.features),
+                    check="load",
+                    owed=Accepts(valid.features),
                 )
     if not subject.has_policy:
         return
@@ -171,7 +176,8 @@ def _require_agreement(found: Mapping[str, bool]) -> None:
     for way, accepted in found.items():
         if accepted != first:
             raise Violation(
-                f"load: {next(iter(found))} and {way} disagree",
+                f"{next(iter(found))} and {way} disagree",
                 str(found),
-                facts=Agree(next(iter(found)), way),
+                check="load",
+                owed=Agree(next(iter(found)), way),
             )

@@ -30,8 +30,9 @@ def require_still_accepted(data: bytes, subject: ModuleLoader) -> None:
         with rules.SPELLINGS:
             if not _accepts(subject, same):
                 raise Violation(
-                    f"load: rejects a valid module only with {change}",
-                    facts=Respelled(same, change),
+                    f"rejects a valid module only with {change}",
+                    check="load",
+                    owed=Respelled(same, change),
                 )
 
 
@@ -56,7 +57,9 @@ def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
         with rules.SPELLINGS:
             if _accepts(subject, same):
                 raise Violation(
-                    f"load: rejects a valid module only with {EMPTY}", facts=Respelled(data, EMPTY)
+                    f"rejects a valid module only with {EMPTY}",
+                    check="load",
+                    owed=Respelled(data, EMPTY),
                 )
 
 

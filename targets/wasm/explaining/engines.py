@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
+from fuzzfarm.targets.toolkit.owed import Answers, Rejects, Returns, Source
 from fuzzfarm.targets.wasm.checks import differential, embedding, limits
-from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, Rejects, Unboxed
+from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, RejectsFlaw, Unboxed
 from fuzzfarm.targets.wasm.explaining import (
     engine_values,
     needs,
@@ -33,16 +35,14 @@ _CHECKS: Final = {
 
 def explain(failed: FailedCase, engine: Any) -> Explanation:
     """Return the calls that show a failure."""
-    if isinstance(failed.facts, Accepts) or isinstance(failed.error.__cause__, Refused):
+    if isinstance(failed.owed, Accepts) or isinstance(failed.error.__cause__, Refused):
         return _for_valid(failed.data, engine)
     if failed.check == "load":
         return _for_loading(failed, engine)
     found = None
     if isinstance(failed.error, Exception):
         check = _CHECKS[failed.check]
-        found = stories.smallest(
-            lambda recorder: check(failed.data, recorder), engine, failed.facts
-        )
+        found = stories.smallest(lambda recorder: check(failed.data, recorder), engine, failed.owed)
     if found is None:
         # The summary keeps failures apart for which nothing better is known.
         summaries = (failed.violation.summary,) if failed.violation else ()
@@ -53,7 +53,7 @@ def explain(failed: FailedCase, engine: Any) -> Explanation:
     else:
         function = "pywasm.Runtime.invocate"
         script = pywasm_calls.script(found) if _has_current_api(engine) else None
-    needed = _needs(found, failed.facts)
+    needed = _needs(found, failed.owed)
     return Explanation(function=function, expected=_expected(found), needs=needed, script=script)
 
 
@@ -72,10 +72,10 @@ def _expected(found: Difference) -> str:
     return engine_values.in_words(stories.letters_of(found.step, found.checked), owed.values)
 
 
-def _needs(found: Difference, facts: object) -> tuple[str, ...]:
+def _needs(found: Difference, owed: object) -> tuple[str, ...]:
     methods = {step.method for step in found.story.steps} - {CALL, START}
-    if isinstance(facts, Unboxed):
-        return wasmtime_calls.METHODS[facts.method], "null" if facts.is_null else "a value"
+    if isinstance(owed, Unboxed):
+        return wasmtime_calls.METHODS[owed.method], "null" if owed.is_null else "a value"
     of_code = needs.instructions(found.checked.module)
     if of_code:
         methods -= {"memory", "value", "table_size"}  # they only show the effect of that code
@@ -94,7 +94,7 @@ def _for_valid(data: bytes, engine: Any) -> Explanation:
         setting = pywasm_calls.loading(data)
         call = pywasm_calls.DECODE
     has_script = engine.name == WASMTIME or _has_current_api(engine)
-    script = setting.script([call], [call]) if has_script else None
+    script = writing.script(setting, call, Answers()) if has_script else None
     return Explanation(
         function=function, expected=verdicts.ACCEPTANCE, needs=needs.of(data), script=script
     )
@@ -103,25 +103,27 @@ def _for_valid(data: bytes, engine: Any) -> Explanation:
 def _for_loading(failed: FailedCase, engine: Any) -> Explanation:
     """Explain the other failures of `load`, which only wasmtime can have."""
     data = failed.data
-    facts = failed.facts
+    owed = failed.owed
     expected = "a module or WasmtimeError"
     if engine.name != WASMTIME:
         return Explanation(function="pywasm.ModuleDesc")
-    if isinstance(facts, Rejects):
+    if isinstance(owed, RejectsFlaw):
         data = verdicts.smallest_accepted(data, engine)
-        test = ["with pytest.raises(wasmtime.WasmtimeError):", f"    {WAYS['validate']}"]
-        script = wasmtime_calls.loading(data).script([WAYS["validate"]], test)
-        expected = verdicts.rejection_of(data, facts.flaw)
-    elif isinstance(facts, Agree):
+        script = writing.script(wasmtime_calls.loading(data), WAYS["validate"], Rejects())
+        expected = verdicts.rejection_of(data, owed.flaw)
+    elif isinstance(owed, Agree):
         data = shrunk(data, lambda other: len(set(engine.verdicts(other).values())) > 1)
-        first = WAYS[facts.first]
-        second = WAYS[facts.second]
-        test = [f"assert accepts(lambda: {first}) == accepts(lambda: {second})"]
-        script = wasmtime_calls.loading(data).script([first, second], test)
+        first = WAYS[owed.first]
+        second = WAYS[owed.second]
+        agreement = Returns((Source(f"accepts(lambda: {second})"),))
+        setting = wasmtime_calls.loading(data)
+        script = writing.script(setting, f"accepts(lambda: {first})", agreement, [first, second])
         expected = "the same verdict from both"
     else:
         setting = wasmtime_calls.loading(data)
-        script = scripts.raising(setting, WAYS["deserialize"], failed.error, may_reject=True)
+        script = writing.script(
+            setting, WAYS["deserialize"], Answers(failed.error, may_reject=True)
+        )
     return Explanation(
         function="wasmtime.Module", expected=expected, needs=needs.of(data), script=script
     )

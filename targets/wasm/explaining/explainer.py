@@ -12,9 +12,9 @@ from fuzzfarm.targets.toolkit.explanations import (
     InputClass,
 )
 from fuzzfarm.targets.wasm.checks import engine_rules
-from fuzzfarm.targets.wasm.checks.expectations import Rejects
+from fuzzfarm.targets.wasm.checks.expectations import RejectsFlaw
 from fuzzfarm.targets.wasm.checks.load import is_modest, verdict
-from fuzzfarm.targets.wasm.explaining import engines, loader, samples
+from fuzzfarm.targets.wasm.explaining import engines, loader
 from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import Features
 from fuzzfarm.targets.wasm.reference.validator import Checked
@@ -32,8 +32,8 @@ def assess(failed: FailedCase) -> Assessment:
         # The examples have large limits only to test the reading of numbers.
         is_usual = is_modest(found, len(failed.data), _USUAL) or failed.data in planted()
         input_class = InputClass.VALID if is_usual else InputClass.EXTREME
-    if isinstance(failed.facts, Rejects):  # a second flaw would let the wrong fix pass the test
-        return Assessment(input_class, is_convincing=failed.facts.flaw == found)
+    if isinstance(failed.owed, RejectsFlaw):  # a second flaw would let the wrong fix pass the test
+        return Assessment(input_class, is_convincing=failed.owed.flaw == found)
     if violation is None or violation.broken is not None:
         return Assessment(input_class)
     return Assessment(input_class, engine_rules.OF_CHECKS[failed.check])
@@ -49,4 +49,4 @@ def explain(failed: FailedCase) -> Explanation | None:
     return None
 
 
-EXPLAINER: Final = Explainer(assess, explain, samples.explain)
+EXPLAINER: Final = Explainer(assess, explain, loader.explain_sample)

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import io
 from typing import Final
 
-from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.toolkit import same_failure, scripts
-from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.toolkit import same_failure
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.outcomes import of_value
+from fuzzfarm.targets.toolkit.owed import Answers, Avoids, Holds, Returns, Source
 from fuzzfarm.targets.wasm.checks import spellings
 from fuzzfarm.targets.wasm.checks.expectations import (
     Accepts,
     Distinguishes,
     Ends,
     Exposes,
-    Rejects,
+    RejectsFlaw,
     Respelled,
 )
 from fuzzfarm.targets.wasm.checks.load import verdict
@@ -25,52 +27,64 @@ from fuzzfarm.targets.wasm.explaining.shrinking import plainest, shrunk
 from fuzzfarm.targets.wasm.inputs.assembly import SECTION_IDS, WITH_SECTION, joined
 from fuzzfarm.targets.wasm.reference.decoder import sections
 from fuzzfarm.targets.wasm.reference.validator import Checked
-from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+from fuzzfarm.targets.wasm.subjects.code import SAMPLES, STREAM_SHAPE, OwnLoader
 
 _CUSTOM_ID: Final = SECTION_IDS["custom"]
 
 
 def explain(failed: FailedCase, loader: OwnLoader) -> Explanation:
     """Return the calls that show a failure."""
-    calls = LoaderCalls(loader, Spelling.of(loader.code, failed.calls))
+    calls = LoaderCalls(loader, failed.calls)
     data = failed.data
     if isinstance(failed.attempt, bytes):
         data = failed.attempt
-    match failed.facts:
-        case Exposes() as facts:
-            return loader_contents.for_value(facts, calls)
-        case Distinguishes() as facts:
-            return loader_contents.for_difference(facts, calls)
-        case Rejects(flaw):
+    match failed.owed:
+        case Exposes() as owed:
+            return loader_contents.for_value(owed, calls)
+        case Distinguishes() as owed:
+            return loader_contents.for_difference(owed, calls)
+        case RejectsFlaw(flaw):
             return _for_invalid(failed.data, flaw, calls)
         case Accepts():
             return _for_valid(verdicts.smallest_rejected(failed.data, loader), calls)
-        case Respelled() as facts:
-            return _for_spelling(facts, calls)
-    if failed.violation is not None and failed.violation.broken is ACCEPTS_VALID_INPUT:
-        return _for_valid(data, calls)  # only this module is known to have been accepted
+        case Respelled() as owed:
+            return _for_spelling(owed, calls)
+        case Answers():  # only this module is known to have been accepted
+            return _for_valid(data, calls)
+        case Ends(most):
+            count = f"len(list(itertools.islice({calls.lazy_call('module')}, {most})))"
+            ends = Holds(f"count < {most}", may_reject=True, wording="an iterator that ends")
+            return calls.explanation(calls.setting(module=data), {"count": count}, ends, ())
     return _for_accident(data, failed.error, calls)
 
 
-def _explanation(
-    calls: LoaderCalls, expected: str, needed: tuple[str, ...], script: scripts.Script
-) -> Explanation:
-    function = calls.spelling.function
-    return Explanation(function=function, expected=expected, needs=needed, script=script)
+def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation:
+    """Return the call for the module that exports one empty function."""
+    loader = OwnLoader(code, io.BytesIO if broken.shape == STREAM_SHAPE else bytes)
+    results: list[object] = []
+    same_failure.error_of(lambda: results.append(loader.load(SAMPLES[0])))
+    calls = LoaderCalls(loader, broken.calls)
+    setting = calls.setting(module=SAMPLES[0])
+    call = calls.call("module")
+    if not results:
+        return calls.explanation(setting, call, Answers(wording=verdicts.ACCEPTANCE), ())
+    # The mark of an acceptance is unknown, so any other answer passes.
+    owed = Avoids(of_value(results[0]), wording=verdicts.ACCEPTANCE)
+    return calls.explanation(setting, f"repr({call})", owed, (), [call])
 
 
 def _for_invalid(data: bytes, flaw: str, calls: LoaderCalls) -> Explanation:
     data = verdicts.smallest_accepted(data, calls.loader)
+    condition = calls.rejection(calls.loader.load(data))
+    owed = Holds(condition, may_reject=True, wording=verdicts.rejection_of(data, flaw))
     results = {"result": calls.call("module")}
-    assertion = calls.rejection(calls.loader.load(data))
-    script = scripts.asserting(calls.setting(module=data), results, assertion, may_reject=True)
-    return _explanation(calls, verdicts.rejection_of(data, flaw), needs.of(data), script)
+    return calls.explanation(calls.setting(module=data), results, owed, needs.of(data))
 
 
 def _for_valid(data: bytes, calls: LoaderCalls) -> Explanation:
+    owed = Holds(calls.acceptance(), wording=verdicts.ACCEPTANCE)
     results = {"result": calls.call("module")}
-    script = scripts.asserting(calls.setting(module=data), results, calls.acceptance())
-    return _explanation(calls, verdicts.ACCEPTANCE, needs.of(data), script)
+    return calls.explanation(calls.setting(module=data), results, owed, needs.of(data))
 
 
 def _is_added(id_: int, content: bytes, change: str) -> bool:
@@ -80,9 +94,9 @@ def _is_added(id_: int, content: bytes, change: str) -> bool:
     return change == spellings.EMPTY and id_ in WITH_SECTION and content == b"\0"
 
 
-def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
+def _for_spelling(owed: Respelled, calls: LoaderCalls) -> Explanation:
     def plain(data: bytes) -> bytes:
-        return joined(part for part in sections(data) if not _is_added(*part, facts.change))
+        return joined(part for part in sections(data) if not _is_added(*part, owed.change))
 
     def fails(data: bytes) -> bool:
         return (
@@ -91,8 +105,8 @@ def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
             and verdicts.answer(calls.loader, plain(data)) is True
         )
 
-    data = facts.rejected
-    if facts.change == spellings.CUSTOM:
+    data = owed.rejected
+    if owed.change == spellings.CUSTOM:
         with_empty_notes = joined(
             (id_, spellings.NOTE if id_ == _CUSTOM_ID else content)
             for id_, content in sections(data)
@@ -100,37 +114,30 @@ def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
         if fails(with_empty_notes):
             data = with_empty_notes
     data = shrunk(data, fails)
-    script = calls.setting(plain=plain(data), module=data).script(
+    words = f"the same verdict, because the modules differ only in {owed.change}"
+    return calls.explanation(
+        calls.setting(plain=plain(data), module=data),
+        "is_accepted(module)",
+        Returns((Source("is_accepted(plain)"),), wording=words),
+        (owed.change,),
         [calls.call("plain"), calls.call("module")],
-        ["assert is_accepted(module) == is_accepted(plain)"],
     )
-    expected = f"the same verdict, because the modules differ only in {facts.change}"
-    return _explanation(calls, expected, (facts.change,), script)
 
 
 def _for_accident(data: bytes, error: BaseException, calls: LoaderCalls) -> Explanation:
-    """Explain an exception, a hang, a lack of memory, or an iterator without an end."""
+    """Explain an exception, a hang or a lack of memory."""
     is_valid = isinstance(verdict(data), Checked)
-    ends = error.facts if isinstance(error, Violation) else None
-    if same_failure.is_cheap(error) and not ends:
 
-        def fails(smaller: bytes) -> bool:
-            if is_valid and not isinstance(verdict(smaller), Checked):
-                return False
-            found = same_failure.error_of(lambda: calls.loader.load(smaller))
-            return same_failure.is_same(found, error)
+    def fails(smaller: bytes) -> bool:
+        if is_valid and not isinstance(verdict(smaller), Checked):
+            return False
+        return same_failure.is_same(same_failure.error_of(calls.loader.load, smaller), error)
 
+    if same_failure.is_cheap(error):
         data = plainest(data, fails) if is_valid else shrunk(data, fails)
-    setting = calls.setting(module=data)
-    if isinstance(ends, Ends):
-        count = f"len(list(itertools.islice({calls.lazy_call('module')}, {ends.most})))"
-        script = scripts.asserting(
-            setting, {"count": count}, f"count < {ends.most}", may_reject=True
-        )
-        return _explanation(calls, "an iterator that ends", (), script)
-    script = scripts.raising(setting, calls.call("module"), error, may_reject=True)
     flaw = verdict(data)
-    expected = "a result or a rejection"
+    words = "a result or a rejection"
     if isinstance(flaw, str):
-        expected = verdicts.rejection_of(data, flaw)
-    return _explanation(calls, expected, needs.of(data), script)
+        words = verdicts.rejection_of(data, flaw)
+    owed = Answers(error, may_reject=True, wording=words)
+    return calls.explanation(calls.setting(module=data), calls.call("module"), owed, needs.of(data))

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
+from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.explanations import Explanation
+from fuzzfarm.targets.toolkit.owed import Owed, Source
+from fuzzfarm.targets.toolkit.scripts import Setting, block
 from fuzzfarm.targets.wasm.explaining import layout, result_paths
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader
 
@@ -29,30 +33,37 @@ def values_in(result):
 class LoaderCalls:
     """The writer of calls to one loader."""
 
-    def __init__(self, loader: OwnLoader, spelling: Spelling) -> None:
+    def __init__(self, loader: OwnLoader, made: Sequence[Call]) -> None:
         self.loader = loader
-        self.spelling = spelling
+        self._writer = CallWriter(loader.code, made)
+        self.function = self._writer.spelling.function
 
-    def setting(self, **modules: bytes) -> scripts.Setting:
+    def setting(self, **modules: bytes) -> Setting:
         """Return the code that gives names to modules."""
-        accepts = [
-            "def is_accepted(module):",
-            "    try:",
-            f"        result = {self.call('module')}",
-            "    except Exception:",
-            "        return False",
-            f"    return {self.acceptance()}",
-        ]
-        standard = (f"import {name}" for name in ("enum", "io", "itertools", "re"))
-        return scripts.Setting(
-            (*self.spelling.imports, *standard),
-            [layout.assignment(name, data) for name, data in modules.items()],
-            (_VALUES_IN, "\n".join(accepts)),
+        assignments = [layout.assignment(name, data) for name, data in modules.items()]
+        setting = self._writer.spelling.setting(statements=assignments)
+        loading = (f"result = {self.call('module')}", f"return {self.acceptance()}")
+        is_accepted = block(
+            "def is_accepted(module):", writing.unless_rejected(setting, *loading), "return False"
         )
+        return setting.extended(definitions=[_VALUES_IN, is_accepted])
+
+    def explanation(
+        self,
+        setting: Setting,
+        calls: writing.Calls,
+        owed: Owed,
+        needs: tuple[str, ...],
+        shown: Sequence[str] = (),
+    ) -> Explanation:
+        """Return the explanation for calls that have not given what they owe."""
+        script = writing.script(setting, calls, owed, shown)
+        return Explanation(function=self.function, expected=owed.words, needs=needs, script=script)
 
     def lazy_call(self, name: str) -> str:
         """Return the call for the module with this name."""
-        return self.spelling.call(name if self.loader.wrap is bytes else f"io.BytesIO({name})")
+        argument = name if self.loader.wrap is bytes else f"io.BytesIO({name})"
+        return self._writer.of_code(Source(argument))
 
     def call(self, name: str) -> str:
         """Return the call, which also reads an iterator to its end."""

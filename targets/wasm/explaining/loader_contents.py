@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Different, Holds
 from fuzzfarm.targets.wasm.checks.contents import forms_of, occurrences
 from fuzzfarm.targets.wasm.checks.expectations import Distinguishes, Exposes
 from fuzzfarm.targets.wasm.explaining import needs, result_paths
@@ -21,34 +22,30 @@ _LEAST_DISTINCTIVE: Final = 11
 """The smallest number that is unlikely to be in a result by chance."""
 
 
-def for_value(facts: Exposes, calls: LoaderCalls) -> Explanation:
+def for_value(owed: Exposes, calls: LoaderCalls) -> Explanation:
     """Return the assertion on the field that holds such values, or else on the whole result."""
-    case = facts.case
-    value = facts.value
+    case = owed.case
+    value = owed.value
     setting = calls.setting(module=case.data)
     call = calls.call("module")
     relatives = [*_exposed_relatives(case, calls)]
+    words = case.word.replace("-", " ")
+    expected = f"{literal(_as_name(value))} in the result, as the module has it ({words})"
+    results = {"values": f"values_in({call})"}
+    condition = _occurs(owed)
+    shown = call
     if field := _field(case, value, relatives, calls):
         path, forms = field
-        actual = path.replace(result_paths.RESULT, "result", 1)
-        wanted = _among(forms)
+        results = {"result": call}
+        condition = f"{path.replace(result_paths.RESULT, 'result', 1)} {_among(forms)}"
         shown = path.replace(result_paths.RESULT, call, 1)
-        script = scripts.asserting(setting, {"result": call}, f"{actual} {wanted}", shown=[shown])
-    else:
-        results = {"values": f"values_in({call})"}
-        script = scripts.asserting(setting, results, _occurs(facts), shown=[call])
-    words = case.word.replace("-", " ")
     need = needs.of_value(value)
     # If other values of the field are right, the cause is in reading this kind of value.
     if not need or all(needs.of_value(other) == need for other, _ in relatives):
         need = words
-    return Explanation(
-        function=calls.spelling.function,
-        summary=f"the result lacks a value of the module ({words})",
-        expected=f"{literal(_as_name(value))} in the result, as the module has it ({words})",
-        needs=(need,),
-        script=script,
-    )
+    holds = Holds(condition, wording=expected)
+    found = calls.explanation(setting, results, holds, (need,), [shown])
+    return dataclasses.replace(found, summary=f"the result lacks a value of the module ({words})")
 
 
 def _among(forms: list[Value]) -> str:
@@ -116,10 +113,10 @@ def _forms(value: Value) -> list[Value]:
     return [value] if isinstance(value, str) else forms_of(value)
 
 
-def _occurs(facts: Exposes) -> str:
+def _occurs(owed: Exposes) -> str:
     """Return the condition that `values` has a value in any usual form."""
-    value = facts.value
-    more = f" > {facts.by_chance}" if facts.by_chance else ""
+    value = owed.value
+    more = f" > {owed.by_chance}" if owed.by_chance else ""
     total = "sum" if more else "any"
     if isinstance(value, str):
         term = literal(value.lower().replace(".", "").replace("_", ""))
@@ -135,22 +132,17 @@ def _occurs(facts: Exposes) -> str:
     return f"{total}(one {listed} or {written} for one in values){more}"
 
 
-def for_difference(facts: Distinguishes, calls: LoaderCalls) -> Explanation:
+def for_difference(owed: Distinguishes, calls: LoaderCalls) -> Explanation:
     """Return the comparison of the results for two modules."""
     first = calls.call("module")
     second = calls.call("other")
     has_equality = False
     with contextlib.suppress(Exception):  # a cycle in a result, or an `__eq__` that raises
-        has_equality = bool(calls.loader.load(facts.case.data) == calls.loader.load(facts.other))
-    assertion = f"values_in({first}) != values_in({second})"
-    if has_equality:
-        assertion = f"{first} != {second}"
-    setting = calls.setting(module=facts.case.data, other=facts.other)
-    words = facts.case.word.replace("-", " ")
-    return Explanation(
-        function=calls.spelling.function,
-        summary=f"the result ignores the {words} of a module",
-        expected=f"different results, because the modules differ in their {words}",
-        needs=(words,),
-        script=setting.script([first, second], [f"assert {assertion}"]),
-    )
+        has_equality = bool(calls.loader.load(owed.case.data) == calls.loader.load(owed.other))
+    view = "{}" if has_equality else "values_in({})"
+    results = {"first": view.format(first), "second": view.format(second)}
+    setting = calls.setting(module=owed.case.data, other=owed.other)
+    words = owed.case.word.replace("-", " ")
+    differ = Different(wording=f"different results, because the modules differ in their {words}")
+    found = calls.explanation(setting, results, differ, (words,), [first, second])
+    return dataclasses.replace(found, summary=f"the result ignores the {words} of a module")

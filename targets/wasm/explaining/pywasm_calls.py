@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.spelling import rejecting
 from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Answers, Holds, Rejects
 from fuzzfarm.targets.wasm.explaining import engine_values, layout, stories
 from fuzzfarm.targets.wasm.explaining.stories import CALL, Difference, Step
 from fuzzfarm.targets.wasm.reference.validator import Checked
@@ -16,8 +19,9 @@ _NUMBERS: Final = frozenset("iIfF")
 
 def loading(data: bytes, *statements: str) -> scripts.Setting:
     """Return the code that defines `module`, followed by some statements."""
-    imports = ("import contextlib", "import io", "import pywasm")
-    return scripts.Setting(imports, [layout.assignment("module", data), *statements])
+    # pywasm documents no errors, and traps with failed assertions or with those of arithmetic.
+    setting = rejecting(["pywasm"], [AssertionError, ArithmeticError, LookupError, ValueError])
+    return setting.extended(["import pywasm"], [layout.assignment("module", data), *statements])
 
 
 def script(found: Difference) -> scripts.Script | None:
@@ -37,12 +41,12 @@ def script(found: Difference) -> scripts.Script | None:
         story.data, "runtime = pywasm.Runtime()", f"instance = runtime.instance({DECODE})", *earlier
     )
     if owed.kind != "values":
-        return setting.script([code], ["with pytest.raises(Exception):", *scripts.indented([code])])
+        return writing.script(setting, code, Rejects())
     if not owed.values:
-        return setting.script([code], [code])
+        return writing.script(setting, code, Answers())
     letters = stories.letters_of(found.step, checked)
     assertion = engine_values.conditions("results", letters, owed.values)
-    return scripts.asserting(setting, {"results": code}, assertion)
+    return writing.script(setting, {"results": code}, Holds(assertion))
 
 
 def _code(step: Step, checked: Checked) -> str:

@@ -6,10 +6,12 @@ The minimizer cannot do that for a fixed example, or where the calls depend on t
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
+from fuzzfarm.targets.kit.reduction import Reduction, if_failing
 from fuzzfarm.targets.wasm.explaining.layout import CODE, FUNCTIONS, sections_of, without
 from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION
 from fuzzfarm.targets.wasm.inputs.encoder import encode
@@ -28,9 +30,9 @@ from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.reference.decoder import decode
 
 T = TypeVar("T")
-MOST_CANDIDATES: Final = 400
-MOST_WORK_BYTES: Final = 200_000
+BUDGET_BYTES: Final = 200_000
 """The total size of the candidates, which bounds the time for a large module."""
+LEAST_COST_BYTES: Final = 500
 _END: Final = (CODES["end"],)
 _STUB: Final = Body((), ((CODES["unreachable"],), _END))
 _REFERRING: Final = {
@@ -43,32 +45,18 @@ _INDEPENDENT: Final = ("customs", "exports", "data", "elements", "tables", "memo
 
 def shrunk(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
     """Return a smaller module for which `fails` holds. `fails` must judge its validity too."""
-    seen = {data}
-    work_bytes = 0
-    before = None
-    while data != before:
-        before = data
-        for candidates in (_without_sections, _without_entries, _without_instructions):
-            position = 0  # the edits before a successful one are not tried again in this round
-            remaining = candidates(data)
-            while (candidate := next(remaining, None)) is not None:
-                work_bytes += len(candidate)
-                if len(seen) > MOST_CANDIDATES or work_bytes > MOST_WORK_BYTES:
-                    return data
-                is_new = len(candidate) < len(data) and candidate not in seen
-                seen.add(candidate)
-                if is_new and fails(candidate):
-                    data = candidate
-                    remaining = itertools.islice(candidates(data), position, None)
-                else:
-                    position += 1
-    return data
+    search = Reduction(
+        data, if_failing(fails), BUDGET_BYTES, lambda module: max(len(module), LEAST_COST_BYTES)
+    )
+    return search.run(*(functools.partial(edited, edits=[edit]) for edit in _EDITS), resumes=True)
 
 
-def edited(data: bytes) -> Iterator[bytes]:
-    """Yield smaller modules, which need not be valid."""
-    for edits in (_without_sections, _without_entries, _without_instructions):
-        yield from (candidate for candidate in edits(data) if len(candidate) < len(data))
+def edited(
+    data: bytes, edits: Sequence[Callable[[bytes], Iterator[bytes]]] = ()
+) -> Iterator[bytes]:
+    """Yield smaller modules, which need not be valid. By default, all kinds of edits are made."""
+    for edit in edits or _EDITS:
+        yield from (candidate for candidate in edit(data) if len(candidate) < len(data))
 
 
 def plainest(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
@@ -204,3 +192,6 @@ def _without_instructions(data: bytes) -> Iterator[bytes]:
         for other in itertools.chain([Body((), body.code)], shorter):
             bodies = [*module.bodies[:index], other, *module.bodies[index + 1 :]]
             yield encode(dataclasses.replace(module, bodies=bodies))
+
+
+_EDITS: Final = (_without_sections, _without_entries, _without_instructions)

@@ -12,6 +12,7 @@ import functools
 from collections.abc import Callable, Iterator
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.kit.reduction import Reduction, shortest_story
 from fuzzfarm.targets.wasm.checks.expectations import Unboxed
 from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.explaining.shrinking import shrunk
@@ -113,12 +114,12 @@ class _RecordingProgram:
         return self._program.described(names)
 
 
-def smallest(run: Callable[[Any], None], engine: Any, facts: object) -> Difference | None:
+def smallest(run: Callable[[Any], None], engine: Any, owed: object) -> Difference | None:
     """Return the smallest difference for a check that fails as `run(engine)`."""
     recorder = _Recorder(engine)
     with contextlib.suppress(Exception):  # this is the failure that is being explained
         run(recorder)
-    unboxed = facts if isinstance(facts, Unboxed) else None
+    unboxed = owed if isinstance(owed, Unboxed) else None
     stories = [dataclasses.replace(story, steps=tuple(steps)) for story, steps in recorder.started]
     # The search for a wrong instruction starts small modules, of which the last one has failed.
     latest_first = stories[1:][::-1]
@@ -137,12 +138,13 @@ def _shrunk(found: Difference, engine: Any, unboxed: Unboxed | None) -> Differen
         found = other
         return True
 
+    def replay(steps: tuple[Step, ...]) -> tuple[Step, ...] | None:
+        return found.story.steps if fails(steps=steps) else None
+
     steps = found.story.steps
-    if not fails(steps=steps[-1:]):
-        fails(steps=tuple(step for step in steps if step.name == found.step.name))
-        for index in reversed(range(len(found.story.steps) - 1)):
-            steps = found.story.steps
-            fails(steps=steps[:index] + steps[index + 1 :])
+    search = Reduction(steps, replay)
+    search.accepts_any([steps[-1:], tuple(step for step in steps if step.name == found.step.name)])
+    shortest_story(search)
     shrunk(found.story.data, lambda data: fails(data=data))
     return found
 
@@ -225,7 +227,7 @@ def _differs(
     step: Step, letters: str, owed: CallOutcome, actual: CallOutcome, unboxed: Unboxed | None
 ) -> bool:
     if BOXED in actual.values or unboxed is not None:
-        return BOXED in actual.values and unboxed == (step.method, owed.values == (None,))
+        return BOXED in actual.values and unboxed == Unboxed(step.method, owed.values == (None,))
     if actual == UNKNOWN or (owed.trapped and actual.trapped and actual.error is not None):
         return False
     if owed.kind != actual.kind:

@@ -6,8 +6,10 @@ import dataclasses
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Answers, Holds, Rejects, Returns, Source
 from fuzzfarm.targets.wasm.explaining import engine_values, layout, stories
 from fuzzfarm.targets.wasm.explaining.stories import CALL, DESCRIBED, START, Difference, Step
 from fuzzfarm.targets.wasm.inputs.module import TYPE_NAMES
@@ -39,6 +41,10 @@ _DEFINITIONS: Final = (
     except wasmtime.WasmtimeError:
         return False
     return True""",
+    """def trap_code(run):
+    with pytest.raises(wasmtime.Trap) as raised:
+        run()
+    return raised.value.trap_code""",
     """def log(level, _start, _size):
     if level < 0:
         raise LookupError("no such level")""",
@@ -59,13 +65,14 @@ _TYPE_FIELDS: Final = (
     "(letters[str(kind.content)], kind.mutable)",
 )
 """The expression that describes the type of a function, a table, a memory and a global."""
+_ERROR: Final = "wasmtime.WasmtimeError"
 _INSTANCE: Final = "wasmtime.Instance(store, wasmtime.Module(engine, module), {})"
 
 
 def loading(data: bytes) -> scripts.Setting:
     """Return the code that defines `module` and `engine`."""
     statements = [layout.assignment("module", data), "engine = wasmtime.Engine()"]
-    return scripts.Setting(["import wasmtime"], statements, _DEFINITIONS)
+    return scripts.Setting(["import wasmtime"], statements, _DEFINITIONS, _suppressing(_ERROR))
 
 
 def script(found: Difference) -> scripts.Script:
@@ -83,17 +90,47 @@ def script(found: Difference) -> scripts.Script:
         statements.append(f"exports = {instance}.exports(store)")
     if story.budget.epoch:
         statements.append("engine.increment_epoch()")
+    setting = dataclasses.replace(loading(story.data), statements=statements)
     for earlier, outcome in zip(story.steps[:-1], found.outcomes[1:], strict=False):
         code = _code(earlier, checked)
-        suppressed = f"with contextlib.suppress(Exception):\n    {code}"
-        statements.append(code if outcome.kind == "values" else suppressed)
-    setting = dataclasses.replace(
-        loading(story.data), imports=["import contextlib", "import wasmtime"], statements=statements
-    )
+        if outcome.kind != "values":
+            code = writing.unless_rejected(_ending_with(setting, outcome), code)
+        setting = setting.extended(statements=[code])
     code = instance if step.method == START else _code(step, checked)
-    return setting.script(
-        [code], _test(code, stories.letters_of(step, checked), owed, found.actual)
-    )
+    if BOXED in found.actual.values and owed.values != (None,):  # a box equals its content
+        return writing.script(setting, code, Holds(f"not isinstance({code}, wasmtime.Val)"))
+    if owed.kind == "values":
+        return _returning(setting, code, stories.letters_of(step, checked), owed.values)
+    if owed.kind in TRAP_KINDS.values() and found.actual.trapped:
+        name = next(name for name, kind in TRAP_KINDS.items() if kind == owed.kind)
+        trap_code = Returns((Source(f"wasmtime.TrapCode.{name}"),))
+        return writing.script(setting, f"trap_code(lambda: {code})", trap_code, [code])
+    return writing.script(_ending_with(setting, owed), code, Rejects())
+
+
+def _ending_with(setting: scripts.Setting, failure: CallOutcome) -> scripts.Setting:
+    """Return a setting in which only the exception for a failed step counts as a rejection."""
+    errors = "wasmtime.Trap"
+    if failure.kind == FAILED:  # the host function `log` has raised it
+        errors = "LookupError"
+    elif failure == REFUSED:
+        errors = f"{_ERROR}, IndexError"
+    return dataclasses.replace(setting, rejecting=_suppressing(errors))
+
+
+def _suppressing(errors: str) -> str:
+    return f"contextlib.suppress({errors})"
+
+
+def _returning(
+    setting: scripts.Setting, code: str, letters: str, values: tuple[object, ...]
+) -> scripts.Script:
+    if not values:
+        return writing.script(setting, code, Answers())
+    if len(values) == 1:
+        return writing.script(setting, code, Holds(engine_values.condition(code, letters, *values)))
+    condition = engine_values.conditions("result", letters, values)
+    return writing.script(setting, {"result": code}, Holds(condition))
 
 
 def _store(budget: Budget) -> Iterator[str]:
@@ -147,33 +184,3 @@ def _description(step: Step, checked: Checked) -> str:
     fields = _TYPE_FIELDS[checked.module.exports[index].kind]
     kind = f"wasmtime.Module(engine, module).exports[{index}].type"
     return f"(lambda kind, letters: {fields})({kind}, {letters})"
-
-
-def _test(code: str, letters: str, owed: CallOutcome, actual: CallOutcome) -> list[str]:
-    if BOXED in actual.values and owed.values != (None,):  # a box equals its content
-        return [f"assert not isinstance({code}, wasmtime.Val)"]
-    if owed.kind == "values":
-        if not owed.values:
-            return [code]
-        if len(owed.values) == 1:
-            return [f"assert {engine_values.condition(code, letters, *owed.values)}"]
-        return [
-            f"result = {code}",
-            f"assert {engine_values.conditions('result', letters, owed.values)}",
-        ]
-    if owed.kind == FAILED:  # the host function `log` has raised it
-        return ["with pytest.raises(LookupError):", *scripts.indented([code])]
-    if owed == REFUSED:
-        errors = "(wasmtime.WasmtimeError, IndexError)"
-        return [f"with pytest.raises({errors}):", *scripts.indented([code])]
-    if not actual.trapped:
-        return ["with pytest.raises(wasmtime.Trap):", *scripts.indented([code])]
-    name = next(name for name, kind in TRAP_KINDS.items() if kind == owed.kind)
-    return [
-        "try:",
-        *scripts.indented([code]),
-        "except wasmtime.Trap as trap:",
-        f"    assert trap.trap_code == wasmtime.TrapCode.{name}",
-        "else:",
-        '    pytest.fail("the call does not trap")',
-    ]

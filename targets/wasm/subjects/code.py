@@ -103,7 +103,9 @@ class OwnLoader:
             result = self.code.call(list, itertools.islice(result, most))
             with ENDS:
                 if len(result) == most:
-                    raise Violation("load: the loader yields items without end", facts=Ends(most))
+                    raise Violation(
+                        "the loader yields items without end", check="load", owed=Ends(most)
+                    )
         return result
 
     def contents(self, modules: Sequence[bytes]) -> list[Content | None]:

@@ -88,7 +88,7 @@ def test_the_test_of_wasmtime_fails_only_with_the_bug(
 
     assert found.rule == rule
     assert found.function.startswith("wasmtime.")
-    assert len(findings.source_of(found).splitlines()) <= 22
+    assert findings.own_lines(findings.source_of(found)) <= 22
     assert findings.passes(findings.source_of(found), request)
 
 
