@@ -21,13 +21,22 @@ class Operation(NamedTuple):
     arguments: tuple[Any, ...] = ()
 
 
-class Log:
-    """The operations of one test case. A search keeps none, so that it pays nothing."""
+class StepLog(Generic[T]):
+    """The steps of one test case. A search keeps none, so that it pays nothing."""
 
     def __init__(self) -> None:
         self.is_kept = notes.is_recording()
-        self.operations: list[Operation] = []
+        self.operations: list[T] = []
         attempts.record(self)
+
+    def append(self, step: T) -> None:
+        """Record a step that is about to begin."""
+        if self.is_kept:
+            self.operations.append(step)
+
+
+class Log(StepLog[Operation]):
+    """The operations of one test case."""
 
     def add(self, name: str, *arguments: object) -> None:
         """Record an operation that is about to begin."""

@@ -1,7 +1,8 @@
 """The interface of a subject of this target.
 
-Your code is a `NextTime` function or a `JobScheduler`, and may declare `Features`. The built-in
-cron libraries also provide `Cron`, for the checks that need to know their whole dialect.
+Your code is a `NextTime` function or a class with the methods in `operations.py`, and may declare
+`Features`. The built-in cron libraries also provide `Cron`, for the checks that need to know their
+whole dialect.
 """
 
 from __future__ import annotations
@@ -10,73 +11,58 @@ import dataclasses
 import datetime
 import enum
 import functools
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.kit import life_cycle
+from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.scheduler import operations
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
     from hypothesis.stateful import RuleBasedStateMachine
 
-    from fuzzfarm.targets.kit.timeline import Timeline
+    from fuzzfarm.targets.scheduler.actions import Action
     from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 
 NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
 """A function that returns the first match of an expression after a time, in that time's zone."""
 
 
-ADDING: Final = ("add", "add_interval", "add_once")
+ADDING: Final = tuple(row.name for row in operations.TABLE.values() if row.timing)
 """The operations that add a job with a cron expression, an interval or one due time."""
-OPERATIONS: Final = (
-    *ADDING,
-    *("remove", "run_due", "pause", "resume", "restart"),
-    *life_cycle.OPERATIONS,
-)
+OPERATIONS: Final = (*operations.TABLE, *life_cycle.OPERATIONS)
 """The keys of the setting `methods`."""
+Trait = operations.Trait
 
 
 class JobScheduler(Protocol):
-    """A scheduler of named jobs. `now` is in UTC, and equals the virtual clock.
+    """A scheduler of named jobs in virtual time, as the checks use it."""
 
-    If `add` takes a callback, its calls count as the runs. With timers, it needs no `run_due`.
-    """
+    has_called: bool
+    """Whether it has reported a run through a callback."""
 
-    def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
-        """Add a job with an unused name. The zone is `UTC` unless `zones` is declared."""
+    def make(self, step: Action) -> list[str]:
+        """Make a step. Return the job of each run that a tick reports in its result."""
 
-    def remove(self, name: str) -> None:
-        """Remove an existing job."""
+    def wait(self, seconds: float) -> None:
+        """Let time pass."""
 
-    def run_due(self, now: datetime.datetime) -> Iterable[str]:
-        """Run the jobs that are due, and return the job's name for each run."""
-
-
-class OtherJobs(Protocol):
-    """The optional methods for other kinds of job. Either can take the place of `add`."""
-
-    def add_interval(self, name: str, interval: int) -> None:
-        """Add a job that runs every `interval` seconds."""
-
-    def add_once(self, name: str, due: datetime.datetime) -> None:
-        """Add a job that runs once."""
+    def take_runs(self) -> list[Run]:
+        """Return the calls of callbacks that have not been taken yet."""
 
 
-class Pausing(Protocol):
-    """The optional methods of a scheduler that can pause a job."""
-
-    def pause(self, name: str) -> None:
-        """Stop an active job from running."""
-
-    def resume(self, name: str, now: datetime.datetime) -> None:
-        """Let a paused job run again."""
+class JobError(RuntimeError):
+    """The exception with which the callback of a job fails on purpose. It is no crash."""
 
 
-class Restarting(Protocol):
-    """The optional method of a scheduler that saves its jobs."""
-
-    def restart(self, now: datetime.datetime) -> None:
-        """Discard the state in memory, and load the saved state."""
+def is_job_error(error: BaseException | None) -> bool:
+    """Return whether an exception is that of a failing job, or passes it on."""
+    if error is None:
+        return False
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_job_error, error.exceptions))
+    return isinstance(error, JobError) or is_job_error(error.__cause__)
 
 
 class Behavior(enum.StrEnum):
@@ -95,24 +81,6 @@ class Run(NamedTuple):
 
 
 SYNTAX: Final = ("names", "sunday-7", "open-steps", "wrapping-ranges")
-
-
-class Trait(enum.StrEnum):
-    """The abilities of a scheduler that samples show, and that it must keep."""
-
-    PAUSE = "pause"
-    """It can pause and resume a job."""
-    RESTART = "restart"
-    """It has the operation `restart`."""
-    ADD_INTERVAL = "add-interval"
-    ADD_ONCE = "add-once"
-    """It has jobs with an interval, or with one due time."""
-    VALIDATION = "validation"
-    """It rejects an invalid expression on purpose, so it gets all kinds of them."""
-    FAILING_JOBS = "failing-jobs"
-    """It calls callbacks, which may raise an exception."""
-    SELF_REMOVAL = "self-removal"
-    """It calls callbacks outside its locks, so they may remove their own job."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -167,6 +135,16 @@ class Parts:
     """The further errors that reject an invalid expression, or None if it gets only valid ones."""
     known_matches: dict[tuple[str, datetime.datetime], bool] | None = None
     """Whether new instances have taken a minute for a match, if that is costly to ask again."""
+
+    def timeline(
+        self, begin_s: float, kind: type[Timeline] = Timeline, *, has_failures: bool = False
+    ) -> Timeline:
+        """Return a timeline with the event loop and the timers that the subject needs.
+
+        With `has_failures`, it may sleep or start a timer to retry a job. No sample has shown that.
+        """
+        has_threads = self.has_threads or (has_failures and Behavior.FAILS in self.behaviors)
+        return kind(begin_s=begin_s, is_asynchronous=self.is_asynchronous, has_threads=has_threads)
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")

@@ -6,11 +6,10 @@ Only one job becomes due, because a correct tick may run several jobs one at a t
 from __future__ import annotations
 
 import dataclasses
-import datetime
 import functools
 import inspect
 from collections.abc import Awaitable, Callable, Iterator
-from typing import Any, Final
+from typing import Final
 
 from hypothesis import strategies as st
 
@@ -27,8 +26,7 @@ from fuzzfarm.targets.kit.races.plans import (
     plans,
 )
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
@@ -40,8 +38,8 @@ OTHER_JOB = "b"
 DUE_S: Final = 30
 RUNS: Final = "runs"
 """The operation that counts the calls of the due job's callback so far."""
-EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
-DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
+_EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
+_DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
 """The intervals and delays. As by its expression, the other job is not due within a plan."""
 _TICK: Final = Operation("run_due")
 _CLOSE: Final = Operation("close")
@@ -92,7 +90,7 @@ def contest_of(parts: OwnParts, shape: Shape) -> Contest:
     return Contest(
         code=parts.code,
         is_asynchronous=parts.is_asynchronous,
-        timeline=functools.partial(timeline_of, parts, BEGIN_S),
+        timeline=functools.partial(parts.timeline, BEGIN_S),
         open=functools.partial(_Scheduler, shape),
         compared=frozenset(("remove", RUNS if shape.has_callbacks else "run_due")),
         spelled=spelled,
@@ -130,19 +128,14 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
     return dataclasses.replace(plan, after=tuple(after))
 
 
-def _values_of(operation: Operation, now_s: float) -> dict[str, Any]:
-    """Return the values for the parameters of an operation's method."""
-    now = moment_of(now_s)
+def action_of(operation: Operation, now_s: float) -> Action:
+    """Return an operation of a plan as a step at this time."""
+    if operation.name in (WAIT, RUNS):
+        return Action("look", now_s)
     if not operation.arguments:
-        return {"now": now}
-    (name,) = operation.arguments
-    delay_s = DELAYS_S[name]
-    timing: dict[str, dict[str, object]] = {
-        "add": {"expression": EXPRESSIONS[name], "zone": "UTC"},
-        "add_interval": {"interval": delay_s},
-        "add_once": {"due": now + datetime.timedelta(seconds=delay_s)},
-    }
-    return {"name": name, "now": now, **timing.get(operation.name, {})}
+        return Action(operation.name, now_s)
+    (job,) = operation.arguments
+    return Action(operation.name, now_s, job, _EXPRESSIONS[job], seconds=_DELAYS_S[job])
 
 
 class _Scheduler:
@@ -169,7 +162,7 @@ class _Scheduler:
         if operation == _CLOSE:
             self.instance.is_open = False
             return life_cycle.bound(self.instance.value, self.instance.life.closing)
-        call = self._scheduler.bound(operation.name, **_values_of(operation, self._timeline.time()))
+        call = self._scheduler.bound(action_of(operation, self._timeline.time()))
         if operation == _TICK:
             return functools.partial(self._tick, call)
         return call

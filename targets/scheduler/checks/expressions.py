@@ -10,15 +10,17 @@ import datetime
 import itertools
 import re
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
-from fuzzfarm.targets.kit.operations import Log, replaced
+from fuzzfarm.targets.kit.operations import StepLog
+from fuzzfarm.targets.kit.reduction import replaced
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import AnyCronJob, InvalidJob, Job, slots_within
-from fuzzfarm.targets.scheduler.checks.due.next_times import FAR, NextTimes
+from fuzzfarm.targets.scheduler.checks.due.next_times import FAR, NextTimes, OwedTime
 from fuzzfarm.targets.scheduler.checks.due.steps import Steps
 from fuzzfarm.targets.scheduler.checks.next_and_prev import ends_rightly, follow
 from fuzzfarm.targets.scheduler.inputs.invalid_expressions import is_impossible
@@ -28,10 +30,11 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     schedule_of,
     text_of,
 )
-from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Probe, decode
+from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Demand, Probe, decode
 from fuzzfarm.targets.scheduler.interface import Features, Question
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts, honours_zone, with_zones
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Holds
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.rules import depends_on
 
@@ -42,21 +45,10 @@ _MOST_LISTED: Final = 4
 _MIDNIGHT: Final = ("0", "0", "*", "*", "*")
 
 
-class WrongTime(NamedTuple):
-    """The facts about an answer that no dialect gives."""
-
-    actual: datetime.datetime | None
-    right: Sequence[datetime.datetime] = ()
-    """The answers of all dialects, unless there are too many."""
-    lacks_zone: bool = False
-    example: datetime.datetime | None = None
-    """The answer of one dialect."""
-
-
 def check(data: bytes, parts: OwnParts) -> None:
     """Judge the answers to one input."""
     if (probe := decode(data)) is not None:
-        judge(*fitted(probe, parts), Log())
+        judge(*fitted(probe, parts), StepLog())
 
 
 def fitted(probe: Probe, parts: OwnParts) -> tuple[Probe, OwnParts]:
@@ -72,7 +64,7 @@ def fitted(probe: Probe, parts: OwnParts) -> tuple[Probe, OwnParts]:
     if probe.zone == "UTC" or features.zones:
         return probe, parts
     if honours_zone(parts.code, features) and (zoned := with_zones(parts)):
-        return probe._replace(only="advances"), zoned
+        return probe._replace(only=Demand.ADVANCES), zoned
     return probe._replace(zone="UTC"), parts
 
 
@@ -91,7 +83,7 @@ def is_portable(probe: Probe, features: Features) -> bool:
     return portable_part(probe.expression, features) == probe.expression
 
 
-def judge(probe: Probe, parts: OwnParts, log: Log) -> None:
+def judge(probe: Probe, parts: OwnParts, log: StepLog[Action]) -> None:
     """Raise the failure of a fitted probe, if it has one. `log` gets the operations."""
     is_plain = is_portable(probe, parts.features)
     if probe.zone != "UTC" and not probe.only:
@@ -125,14 +117,17 @@ def _ask(state: NextTimes, probe: Probe, parts: OwnParts, meanings: Sequence[Bou
     after = moment_of(probe.start_s, probe.zone)
     is_plain = is_portable(probe, parts.features)
     # Code may take further fields for a command. The gate knows better, because it has a base.
-    demands_match = probe.only == "matches" or not (probe.only or probe.expression.count(" ") > 4)
+    demands_match = probe.only == Demand.MATCHES or not (
+        probe.only or probe.expression.count(" ") > 4
+    )
     rejections: tuple[type[Exception], ...] = (RejectionError,)
     if not is_plain:
         rejections += (Violation, *(parts.rejections or (ValueError,)))
     rules.NEXT_TIME.count()
-    state.log.add("next_invalid", probe.start_s, probe.expression, probe.zone)
+    step = Action("next_time", probe.start_s, expression=probe.expression, zone=probe.zone)
+    state.log.append(step._replace(is_valid=False))
     try:
-        if probe.only == "keeps-zone":
+        if probe.only == Demand.KEEPS_ZONE:
             _require_zone(probe, parts.raw_answer(probe.expression, after))
             return
         answer = state.answer(after)
@@ -145,23 +140,25 @@ def _ask(state: NextTimes, probe: Probe, parts: OwnParts, meanings: Sequence[Bou
             raise rejected(
                 "a valid expression is rejected", repr(probe.expression), error
             ) from error
+        if isinstance(error, Violation):
+            error.owed = _owed_time(probe, None, meanings)
         raise
     if answer is None or abs(answer - after) > FAR:
         is_wrong = demands_match and (is_plain or _answers_later(state, probe, meanings))
     elif answer.timestamp() <= probe.start_s:
-        is_wrong = demands_match or probe.only in ("", "advances")
+        is_wrong = demands_match or probe.only in (Demand.ALL, Demand.ADVANCES)
     else:
         is_wrong = demands_match and not _is_right(after, answer, meanings)
-    if is_wrong and (probe.only == "matches" or _knows_terms(state, probe)):
+    if is_wrong and (probe.only == Demand.MATCHES or _knows_terms(state, probe)):
         raise rules.NEXT_TIME.broken(_wrong_time(state, probe, answer, meanings))
 
 
 def _require_zone(probe: Probe, answer: object) -> None:
     if isinstance(answer, datetime.datetime) and answer.tzinfo is None:
-        summary = "due: the next time has lost its zone"
+        summary = "the next time has lost its zone"
         detail = f"{probe.expression!r} in {probe.zone} gives the naive time {answer}"
-        facts = WrongTime(answer, lacks_zone=True)
-        raise rules.NEXT_TIME.broken(Violation(summary, detail, facts=facts))
+        owed = Holds("answer.tzinfo", wording="a time with a zone")
+        raise rules.NEXT_TIME.broken(Violation(summary, detail, check="due", owed=owed))
 
 
 def _knows_terms(state: NextTimes, probe: Probe) -> bool:
@@ -228,26 +225,37 @@ def _right_times(probe: Probe, meanings: Sequence[Bounds]) -> Iterator[datetime.
                 break
 
 
+def _owed_time(
+    probe: Probe, answer: datetime.datetime | None, meanings: Sequence[Bounds]
+) -> OwedTime:
+    after = moment_of(probe.start_s, probe.zone)
+    coming = [*itertools.islice(_right_times(probe, meanings), _MOST_LISTED + 1)]
+    right = [moment for moment in coming if _is_right(after, moment, meanings)]
+    if right and len(coming) <= _MOST_LISTED:
+        return OwedTime(right)
+    is_past = answer is not None and answer.timestamp() <= probe.start_s
+    wording = "a later time" if is_past else "the next match in some dialect"
+    if right:
+        wording += f", such as {OwedTime(right[:1]).words}"
+    return OwedTime((), answer, wording=wording)
+
+
 def _wrong_time(
     state: NextTimes, probe: Probe, answer: datetime.datetime | None, meanings: Sequence[Bounds]
 ) -> Violation:
     """Return the violation, with the key that the check `due` gives to the same bug."""
     after = moment_of(probe.start_s, probe.zone)
-    coming = [*itertools.islice(_right_times(probe, meanings), _MOST_LISTED + 1)]
-    right = [moment for moment in coming if _is_right(after, moment, meanings)]
-    example = right[0] if right else None
-    if len(coming) > _MOST_LISTED:
-        right = []
-    summary = "due: the next time is wrong"
+    owed = _owed_time(probe, answer, meanings)
+    summary = "the next time is wrong"
     if state.needs_zone(after, lambda start, found: _is_right(start, found, meanings)):
         summary += ", but not in UTC"
-    listed = " or ".join(text_of(moment.timestamp(), probe.zone) for moment in right)
     violation = Violation(
         summary,
         f"{probe.expression!r} after {text_of(probe.start_s, probe.zone)}",
-        expected=listed or "a later time that is the next match in some dialect",
+        expected=owed.words,
         actual=answer and text_of(answer.timestamp(), probe.zone),
-        facts=WrongTime(answer, right, example=example),
+        check="due",
+        owed=owed,
     )
     return blamed(state.parts, _suspected(probe, state.parts.features), violation)
 
@@ -257,14 +265,17 @@ def _suspected(probe: Probe, features: Features) -> str:
     return "* * * * *" if probe.only else shared_syntax(probe.expression, features)
 
 
-def interval_of(probe: Probe, parts: OwnParts) -> tuple[str, int] | None:
-    """Return the operation and the seconds, if a probe stands for another kind of job."""
+def addition_of(probe: Probe, parts: OwnParts) -> Action:
+    """Return the step that adds the job of a probe, which may stand for another kind of job."""
     kinds = [kind for kind in ("add_interval", "add_once") if kind in parts.names]
     found = re.fullmatch(r"@every ([1-9][0-9]*)s", probe.expression)
     if not kinds or (found is None and takes_cron(parts)):
-        return None
+        is_valid = is_portable(probe, parts.features)
+        return Action("add", probe.start_s, "a", probe.expression, probe.zone, is_valid)
     seconds = int(found[1]) if found else 60 * len(probe.expression)
-    return kinds[seconds % len(kinds)], seconds
+    kind = kinds[seconds % len(kinds)]
+    zone = probe.zone if kind == "add_once" else "UTC"
+    return Action(kind, probe.start_s, "a", zone=zone, seconds=seconds)
 
 
 def job_of(probe: Probe, features: Features) -> Job:
@@ -276,25 +287,17 @@ def job_of(probe: Probe, features: Features) -> Job:
     job = AnyCronJob(bounds, _suspected(probe, features), probe.zone, features, probe.start_s)
     # Without a base, nothing shows that the scheduler knows the other syntax.
     is_known = shared_syntax(probe.expression, features) == probe.expression
-    job.is_judged = probe.only == "matches" or (is_known and not probe.only)
+    job.is_judged = probe.only == Demand.MATCHES or (is_known and not probe.only)
     return job
 
 
-def _play(probe: Probe, parts: OwnParts, log: Log) -> None:
+def _play(probe: Probe, parts: OwnParts, log: StepLog[Action]) -> None:
     state = Steps(parts, log)
-    is_plain = is_portable(probe, parts.features)
+    step = addition_of(probe, parts)
+    has_own_model = step.name == "add" and (probe.only or not step.is_valid)
     try:
         state.create(probe.start_s)
-        match interval_of(probe, parts):
-            case ("add_interval", seconds):
-                state.add_interval("a", seconds)
-            case (_, seconds):
-                state.add_once("a", seconds, probe.zone)
-            case _ if is_plain:
-                job = job_of(probe, parts.features) if probe.only else None
-                state.add_job("a", probe.expression, probe.zone, job)
-            case _:
-                state.add_invalid("a", probe.expression, probe.zone, job_of(probe, parts.features))
+        state.make(step, job_of(probe, parts.features) if has_own_model else None)
         for when in probe.ticks:
             state.wait(when)
             state.run_due()

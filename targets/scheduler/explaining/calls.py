@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
-import inspect
-from collections.abc import Mapping
+import functools
+import zoneinfo
+from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
-from fuzzfarm.targets.scheduler.explaining.times import number_literal, time_literal
-from fuzzfarm.targets.scheduler.subjects.code import OwnParts
-from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, converted
+from fuzzfarm.targets.kit.binding import Binding
+from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter
+from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock, time_literal
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, bound
 from fuzzfarm.targets.support import signatures
-from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.owed import Source
 
 IMPORTS: Final = (
-    *(f"import {name}" for name in ("collections", "queue", "select", "threading")),
     "from datetime import UTC",
     "from datetime import datetime",
     "from datetime import timedelta",
@@ -41,89 +45,89 @@ def name_in(run: object) -> str:
     return "run.name" if has_name else "run.id"
 
 
-class CallWriter:
-    """The writer of the calls of one story."""
+class StepWriter(CallWriter):
+    """The writer of the calls that the adapter binds for steps. It makes none, as they may hang."""
 
     def __init__(self, parts: OwnParts, clock: VariableClock) -> None:
+        super().__init__(parts.code, awaiting=Awaiting.AWAIT)
         self._parts = parts
         self._clock = clock
-        self.spelling = Spelling.of(parts.code)
+        self._zone = "UTC"
 
-    def creation(self, values: Mapping[str, Any]) -> str:
+    def creation(self, step: Action) -> str:
         """Return the call of the class."""
-        code = self._parts.code
-        name = self.spelling.qualname
-        if code.owner:
-            name, _, _ = name.rpartition(".")
-        arguments = self._arguments("create", code.owner or code.function, values, skip=0)
-        if self._parts.shape is not None:
-            arguments += self._parts.shape.life.spelled_arguments()
-        return f"{name}({', '.join([*arguments, *self._clock.fake.arguments])})"
+        parts = self._parts
+        more = self._clock.fake.arguments
+        if parts.shape is not None:
+            more = [*parts.shape.life.spelled_arguments(), *more]
+        kind = parts.code.owner or parts.code.function
+        return self.expression(self._call_of(kind, parts.calls["create"], step, more))
 
-    def next_time(self, values: Mapping[str, Any]) -> str:
-        """Return the call of a function for the next time."""
-        code = self._parts.code
-        name = self.spelling.qualname
-        arguments = self._arguments("next_time", code.function, values, skip=int(code.is_method))
-        if code.is_method:
-            _, _, method = name.rpartition(".")
-            name = f"{self.creation(values)}.{method}"
-        else:
-            arguments += self._clock.fake.arguments
-        call = f"{name}({', '.join(arguments)})"
-        return f"await {call}" if self.spelling.is_awaited else call
+    def call(self, step: Action) -> str:
+        """Return the call of the function, or of a method of the variable `scheduler`."""
+        parts = self._parts
+        code = parts.code
+        roles = parts.calls[step.name]
+        if parts.shape is not None:
+            method = parts.shape.methods[step.name]
+            function = getattr(code.function, method.name)
+            call = self._call_of(function, roles, step, unit=method.unit)
+            return self.expression(dataclasses.replace(call, operation=method.name), "scheduler")
+        if not code.is_method:
+            more = self._clock.fake.arguments
+            return self.expression(self._call_of(code.function, roles, step, more))
+        _, _, name = code.name.qualname.rpartition(".")
+        call = dataclasses.replace(self._call_of(code.function, roles, step), operation=name)
+        return self.expression(call, self.creation(step))
 
-    def method(self, operation: str, values: Mapping[str, Any]) -> str:
-        """Return the call of a method of the variable `scheduler`."""
-        name = self._parts.names[operation]
-        function = getattr(self._parts.code.function, name)
-        arguments = self._arguments(operation, function, values, skip=1)
-        call = f"scheduler.{name}({', '.join(arguments)})"
-        if inspect.iscoroutinefunction(function):
-            return f"await {call}"
+    def _call_of(
+        self,
+        function: Any,
+        roles: Binding,
+        step: Action,
+        more: Sequence[str] = (),
+        unit: Form | Span | None = None,
+    ) -> Call:
+        """Return the call for a step. `more` has further arguments as source."""
+        parts = self._parts
+        self._zone = step.zone
+        announced = name_in(parts.shape.announced) if parts.shape else ""
+        values = step.values | {
+            "callback": Source(f"job_{step.job}"),
+            "clock": Source(f"lambda: {_NOW_AS[parts.form].format(self._clock.now)}"),
+            "listener": Source(f"lambda run, *_: jobs[{announced or 'run'}]()"),
+        }
+        call = _by_position(bound(function, roles, values, parts.form, unit), roles)
+        return Call.of(call, [*map(Source, more)], None)
+
+    def value(self, value: object) -> str:
+        """Return the expression for an argument. A timestamp shows its date."""
+        match value:
+            case datetime.datetime():
+                return time_literal(value)
+            case datetime.timedelta():
+                return f"timedelta(seconds={value.total_seconds():.15g})"
+            case zoneinfo.ZoneInfo():
+                return f'ZoneInfo("{value}")'
+            case int() | float() if value >= 100 * LONGEST_DELAY_S:
+                return f"round(1000 * {self.value(value / 1000)})"
+            case int() if value >= LONGEST_DELAY_S:
+                return f"int({self.value(float(value))})"
+            case float() if value >= LONGEST_DELAY_S:
+                return f"{time_literal(moment_of(value, self._zone))}.timestamp()"
+        return super().value(value)
+
+
+def _by_position(call: functools.partial[Any], roles: Binding) -> functools.partial[Any]:
+    """Return a call that passes a leading name or expression by position, as a person would."""
+    if not call.keywords:
         return call
-
-    def _arguments(
-        self, operation: str, function: Any, values: Mapping[str, Any], *, skip: int
-    ) -> list[str]:
-        """Return the arguments. The first ones go by position, unless they are times."""
-        roles = self._parts.calls[operation]
-        if not roles.assigned:
-            return []
-        shape = self._parts.shape
-        unit = None
-        if shape is not None and operation in shape.methods:
-            unit = shape.methods[operation].unit
-        given = converted(values, roles, self._parts.form, unit)
-        order = [*signatures.signature(function).parameters][skip:]
-        words = []
-        is_positional = True
-        for index, (role, parameter) in enumerate(roles.assigned):
-            is_positional &= order[index] == parameter.name and role in ("name", "expression")
-            is_positional &= parameter.kind is not parameter.KEYWORD_ONLY
-            text = self._value(role, values, given, is_span=isinstance(unit, Span))
-            is_bare = is_positional or parameter.kind is parameter.POSITIONAL_ONLY
-            words.append(text if is_bare else f"{parameter.name}={text}")
-        return words
-
-    def _value(
-        self, role: str, values: Mapping[str, Any], given: Mapping[str, Any], *, is_span: bool
-    ) -> str:
-        if role == "callback":
-            return f"job_{values['name']}"
-        if role == "clock":
-            return f"lambda: {_NOW_AS[self._parts.form].format(self._clock.now)}"
-        if role == "listener" and self._parts.shape is not None:
-            return f"lambda run, *_: jobs[{name_in(self._parts.shape.announced) or 'run'}]()"
-        value = given[role]
-        if isinstance(value, datetime.datetime):
-            return time_literal(value)
-        if isinstance(value, datetime.timedelta):
-            return f"timedelta(seconds={value.total_seconds():.15g})"
-        if role in ("interval", "due") and is_span:
-            return repr(value)
-        if role in ("now", "due"):
-            return number_literal(values[role], value)
-        if isinstance(value, str):
-            return literal(value)
-        return f'ZoneInfo("{value}")'
+    keywords = dict(call.keywords)
+    arguments = [*call.args]
+    plain = (roles.parameter("name"), roles.parameter("expression"))
+    parameters = [*signatures.signature(call.func).parameters.values()]
+    for parameter in parameters[len(roles.leading) + len(arguments) :]:
+        if parameter not in plain or parameter.kind is parameter.KEYWORD_ONLY:
+            break
+        arguments.append(keywords.pop(parameter.name))
+    return functools.partial(call.func, *arguments, **keywords)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import datetime
 from typing import Final
 
 from fuzzfarm.targets.kit import clock_use, story_scripts
 from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.story_scripts import FakeClock
-from fuzzfarm.targets.scheduler.explaining.times import time_literal
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 
@@ -148,7 +148,20 @@ class TimerClock(VariableClock):
         return [f"{call}({round(seconds, 6):.15g})  # to {text_of(self._now_s)}"]
 
 
-def clock_for(parts: OwnParts, use: ClockUse, begin_s: float) -> VariableClock:
-    """Return the clock of a script that begins at this time."""
-    kind = TimerClock if parts.has_timers else VariableClock
-    return kind(parts, use, begin_s)
+def time_literal(moment: datetime.datetime) -> str:
+    """Return the source of a time.
+
+    >>> time_literal(datetime.datetime(2024, 1, 1, 12, tzinfo=datetime.UTC))
+    'datetime(2024, 1, 1, 12, 0, tzinfo=UTC)'
+    """
+    numbers = [*moment.timetuple()[:6], moment.microsecond]
+    while len(numbers) > 5 and not numbers[-1]:  # the minute is always shown
+        numbers.pop()
+    words = [*map(str, numbers)]
+    if moment.fold:
+        words.append("fold=1")
+    if moment.tzinfo is datetime.UTC:
+        words.append("tzinfo=UTC")
+    elif moment.tzinfo is not None:
+        words.append(f'tzinfo=ZoneInfo("{moment.tzinfo}")')
+    return f"datetime({', '.join(words)})"

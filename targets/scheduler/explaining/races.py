@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import explaining
 from fuzzfarm.targets.kit.races.oracle import Race
-from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Operations
+from fuzzfarm.targets.kit.races.plans import WAIT, Operations
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import concurrent
-from fuzzfarm.targets.scheduler.explaining.endings import Ending
-from fuzzfarm.targets.scheduler.explaining.runs import RunsWriter
+from fuzzfarm.targets.scheduler.explaining.runs import Ending
 from fuzzfarm.targets.scheduler.explaining.writing import StoryWriter
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.toolkit.explanations import Explanation
@@ -33,26 +33,27 @@ class _Scripting:
         self._parts = parts
         self._has_callbacks = parts.shape.has_callbacks
         now_s = concurrent.BEGIN_S
-        story = [Operation("create", (concurrent.BEGIN_S,))]
+        story = [Action("create", now_s)]
         for operation in operations:
             if operation.name == WAIT:
-                now_s += operation.arguments[0]
-            story.append(_at(now_s, operation))
+                (seconds,) = operation.arguments
+                now_s += seconds
+            story.append(concurrent.action_of(operation, now_s))
         self._writer = StoryWriter(parts, story)
         self._waiting = iter(story[1:])
-        assert isinstance(self._writer.subject, RunsWriter), "that is the writer for a scheduler"
-        self._runs = self._writer.subject
+        assert self._writer.runs is not None, "only a scheduler has races"
+        self._runs = self._writer.runs
         self._creation = [
             *map(Step, self._writer.clock.opening),
             *self._runs.preparation(story[0]),
             *self._runs.steps(story[0], self._writer.outcomes[0]),
         ]
-        self._closing = self._runs.call(Operation("close", (now_s,))).splitlines()
+        self._closing = self._runs.call(Action("close", now_s)).splitlines()
 
     def lines(self, operation: Operation) -> list[str]:
         step = next(self._waiting)
         if operation.name == WAIT:
-            return self._writer.clock.advance(step.arguments[0])
+            return self._writer.clock.advance(step.at_s)
         if operation.name == concurrent.RUNS:
             count = f"{self._runs.callback(concurrent.DUE_JOB)}.call_count"
             if self._parts.is_asynchronous:  # a callback may run in a task of its own
@@ -69,21 +70,4 @@ class _Scripting:
     def script(
         self, steps: Sequence[Step], last: Step, check: Sequence[str], line: SourceLine | None
     ) -> Script | None:
-        return self._writer.script([*self._creation, *steps], Ending("", last, check), line=line)
-
-
-def _at(now_s: float, operation: Operation) -> Operation:
-    """Return an operation of a plan as one of a story."""
-    name, arguments = operation
-    if name in (WAIT, concurrent.RUNS):
-        return Operation("look", (now_s,))
-    timing: tuple[object, ...] = ()
-    if name == REOPEN:
-        timing = (True,)
-    elif name == "add":
-        timing = (concurrent.EXPRESSIONS[arguments[0]], "UTC")
-    elif name == "add_interval":
-        timing = (concurrent.DELAYS_S[arguments[0]],)
-    elif name == "add_once":
-        timing = (concurrent.DELAYS_S[arguments[0]], "UTC")
-    return Operation(name, (now_s, *arguments, *timing))
+        return self._writer.script([*self._creation, *steps], Ending(last, check), line)

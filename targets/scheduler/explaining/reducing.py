@@ -1,7 +1,7 @@
-"""Reduces the operations of a failure by replaying simpler ones against the model.
+"""Reduces the steps of a failure by replaying simpler ones against the model.
 
-Each operation but `wait` has its time as its first argument. A replay of a scheduler takes only the
-first of those times, and follows the waits, which may refer to the next due time of a job.
+A replay of a scheduler takes only the time of the first step, and follows the waits, which may
+refer to the next due time of a job.
 """
 
 from __future__ import annotations
@@ -9,21 +9,20 @@ from __future__ import annotations
 import calendar
 import contextlib
 import itertools
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Final, TypeVar
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, TypeVar
 
-from fuzzfarm.targets.kit.operations import (
-    Operation,
-    Reduction,
-    replaced,
-)
-from fuzzfarm.targets.scheduler.checks.due.machines import machine
+from fuzzfarm.targets.kit.operations import StepLog
+from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
+from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks import expressions
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
-from fuzzfarm.targets.scheduler.checks.due.runs import Runs
-from fuzzfarm.targets.scheduler.checks.due.steps import NAMES
+from fuzzfarm.targets.scheduler.checks.due.steps import NAMES, Steps
+from fuzzfarm.targets.scheduler.inputs import probes
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import has_date, schedule_of
-from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S
+from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Probe
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Features, Parts
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.toolkit import same_failure
 
 T = TypeVar("T")
@@ -38,190 +37,158 @@ _EVERY_MINUTE: Final = "* * * * *"
 HOURLY: Final = "30 * * * *"
 """The plain expression for a bug that needs minutes in which the job is not due."""
 _AFTER_LEAP_DAY_S: Final = calendar.timegm((2024, 3, 1, 0, 0, 0))
-_ADDING: Final = (*ADDING, "add_invalid")
-_STEPS: Final = {
-    "add": "add_job",
-    "remove": "remove_job",
-    "behave": "set_behavior",
-    "restart": "restart_now",
-    "reopen": "reopen_now",
-    "close": "close",
-}
-"""The method of the machine for an operation."""
+Story = tuple[Action, ...]
 
 
-def reduced(
-    parts: Parts, operations: Sequence[Operation], error: BaseException
-) -> tuple[list[Operation], BaseException]:
+def reduced(parts: Parts, story: Story, error: BaseException) -> tuple[Story, BaseException]:
     """Return the simplest story with the same failure, and the error with which it ends."""
-    kind = machine(parts)
-    errors = {tuple(operations): error}
+    errors = {story: error}
 
-    def replay(candidate: Sequence[Operation]) -> list[Operation] | None:
-        state = kind()
-        assert isinstance(state, Runs | NextTimes)
-        state.log.is_kept = True
+    def replay(candidate: Story) -> Story | None:
+        played, raised = _logged(lambda log: _play(parts, candidate, log))
+        if raised is None or not same_failure.is_same(raised, error):
+            return None
+        errors[played] = raised
+        return played
+
+    search = Reduction(story, replay, MOST_REPLAYS)
+    # These often make most other steps needless.
+    search.accepts_any([story[-1:], *map(tuple, _with_one_job(story))])
+    shortest = shortest_story(search, lambda current: _variants(parts.features, current))
+    return shortest, errors[shortest]
+
+
+def reduced_probe(
+    probe: Probe, parts: OwnParts, story: Story, error: BaseException
+) -> tuple[Probe, Story, BaseException]:
+    """Return the simplest probe with the same failure, with its story and its error."""
+    failures = {probe: (story, error)}
+
+    def replay(candidate: Probe) -> Probe | None:
+        played, raised = _logged(lambda log: expressions.judge(candidate, parts, log))
+        if raised is None or not same_failure.is_same(raised, error):
+            return None
+        failures[candidate] = (played, raised)
+        return candidate
+
+    simplest = Reduction(probe, replay, MOST_REPLAYS).run(probes.simpler)
+    return simplest, *failures[simplest]
+
+
+def _logged(play: Callable[[StepLog[Action]], None]) -> tuple[Story, Exception | None]:
+    log = StepLog[Action]()
+    log.is_kept = True
+    raised = same_failure.error_of(play, log)
+    return tuple(log.operations), raised
+
+
+def _play(parts: Parts, story: Story, log: StepLog[Action]) -> None:
+    """Make the steps of a story, except for those that are not valid at their turn."""
+    if parts.scheduler is None:
+        questions = NextTimes(parts, log)
+        for step in story:
+            questions.expression = step.expression
+            questions.zone = step.zone
+            if step.is_valid:
+                questions.check(step.at_s)
+            else:
+                questions.check_invalid(step.at_s, step.expression)
+    elif story and story[0].name == "create":
+        state = Steps(parts, log)
         try:
-            _play(state, candidate)
-        except Exception as raised:  # it may be the failure, or another one
-            if same_failure.is_same(raised, error):
-                played = [*state.log.operations]
-                errors[tuple(played)] = raised
-                return played
+            state.create(story[0].at_s)
+            for step in filter(state.allows, story[1:]):
+                state.make(step)
         finally:
             with contextlib.suppress(Exception):  # a story that needs closing ends with it
-                state.teardown()
-        return None
-
-    reduction = Reduction(operations, replay, lambda _: 1, MOST_REPLAYS)
-    # These two often make most other steps needless.
-    if not reduction.accepts(operations[-1:]):
-        for of_one_job in _with_one_job(operations):
-            if reduction.accepts(of_one_job):
-                break
-    story = reduction.run(lambda current: _variants(parts.features, current))
-    return story, errors[tuple(story)]
+                state.cleanup.close()
 
 
-def _play(state: Runs | NextTimes, story: Sequence[Operation]) -> None:
-    """Make the calls of a story, except for those that are not valid at their turn."""
-    if isinstance(state, NextTimes):
-        for kind, (after_s, expression, zone) in story:
-            state.expression = expression
-            state.zone = zone
-            if kind == "next_invalid":
-                state.check_invalid(after_s, state.expression)
-            else:
-                state.check(after_s)
-        return
-    if not story or story[0].name != "create":
-        return
-    for operation in story:
-        _make(state, operation)
+def jobs_of(story: Sequence[Action]) -> list[str]:
+    """Return the names of the jobs that a story changes."""
+    return sorted({step.job for step in story if step.job})
 
 
-def _make(state: Runs, operation: Operation) -> None:
-    kind, (_, *rest) = operation
-    name = job_of(operation)
-    if kind in _ADDING:
-        if name not in state.jobs:
-            getattr(state, _STEPS.get(kind, kind))(*rest)
-    elif kind in ("pause", "resume"):
-        if name in state.present and state.jobs[name].is_paused == (kind == "resume"):
-            state.toggle_job(name)
-    elif kind == "wait":
-        state.wait(operation.arguments)
-    elif kind == "create":
-        state.create(*operation.arguments)
-    elif kind == "run_due":
-        state.run_due()
-    elif kind in _STEPS and (not name or name in state.present):
-        getattr(state, _STEPS[kind])(*rest)
+def _with_one_job(story: Sequence[Action]) -> Iterator[list[Action]]:
+    for job in jobs_of(story):
+        yield [step for step in story if step.job in ("", job)]
 
 
-def job_of(operation: Operation) -> str:
-    """Return the name of the job that an operation changes, or an empty string."""
-    is_named = operation.name in (*_ADDING, "remove", "pause", "resume", "behave")
-    return operation.arguments[1] if is_named else ""
-
-
-def _with_one_job(story: Sequence[Operation]) -> Iterator[list[Operation]]:
-    for name in sorted(set(filter(None, map(job_of, story)))):
-        yield [operation for operation in story if job_of(operation) in ("", name)]
-
-
-def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
+def _with_plain_times(story: Sequence[Action]) -> Iterator[list[Action]]:
     """Yield the calls for a job with a plain expression. Its waits must change with it."""
     timings = ((_EVERY_MINUTE, 60), (HOURLY, 3600))
     for (expression, length_s), delay_s in itertools.product(timings, _PLAIN_DELAYS_S):
         plain = []
-        for name, arguments in story:
-            replacements = {
-                "create": (PLAIN_START_S,),
-                "add": (*arguments[:2], expression, "UTC"),
-                "add_interval": (*arguments[:2], length_s),
-                "add_once": (*arguments[:2], length_s, "UTC"),
-                "wait": (NAMES[0], delay_s),
-            }
-            plain.append(Operation(name, replacements.get(name, arguments)))
+        for step in story:
+            if step.name == "create":
+                plain.append(step._replace(at_s=PLAIN_START_S))
+            elif step.name == "wait":
+                plain.append(step._replace(anchor=NAMES[0], seconds=delay_s))
+            elif step.name == "add" and step.is_valid:
+                plain.append(step._replace(expression=expression, zone="UTC"))
+            elif step.name in ADDING and step.is_valid:
+                plain.append(step._replace(seconds=length_s, zone="UTC"))
+            else:
+                plain.append(step)
         yield plain
 
 
-def _is_plain(story: Sequence[Operation]) -> bool:
-    additions = (arguments for name, arguments in story if name in ADDING)
-    timings = {timing for _at_s, _job, timing, *_ in additions}
-    return timings <= {_EVERY_MINUTE, HOURLY, 60, 3600} and story[0].arguments == (PLAIN_START_S,)
+def _is_plain(story: Story) -> bool:
+    additions = (step for step in story if step.name in ADDING and step.is_valid)
+    timings = {step.expression or step.seconds for step in additions}
+    return timings <= {_EVERY_MINUTE, HOURLY, 60, 3600} and story[0].at_s == PLAIN_START_S
 
 
-def _variants(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
-    if story[0].name == "create":
-        yield from _with_fewer_abilities(story)
+def _variants(features: Features, story: Story) -> Iterator[list[Action]]:
+    for job in jobs_of(story):
+        yield [step for step in story if step.job != job]
+    for index, step in enumerate(story):
+        if step.behavior is Behavior.REMOVES_ITSELF:
+            yield replaced(story, index, Action("remove", job=step.job))
     if story[0].name == "create" and not _is_plain(story):
         for fewer in (*_with_one_job(story), story):
             yield from _with_plain_times(fewer)
-    yield from _with_simpler_jobs(features, story)
-    yield from _with_simpler_times(story)
-    yield from _with_first_names(story)
-
-
-def _with_fewer_abilities(story: list[Operation]) -> Iterator[list[Operation]]:
-    for name in sorted(set(filter(None, map(job_of, story)))):
-        yield [operation for operation in story if job_of(operation) != name]
-    for index, (kind, arguments) in enumerate(story):
-        if kind == "behave" and arguments[-1] is Behavior.REMOVES_ITSELF:
-            yield replaced(story, index, Operation("remove", arguments[:2]))
-
-
-def _with_simpler_jobs(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
-    for index, (name, arguments) in enumerate(story):
-        if name in ("add", "next_time"):
-            *first, expression, zone = arguments
-            yield replaced(story, index, Operation(name, (*first, expression, "UTC")))
-            for simpler in _simpler_expressions(expression):
-                if _has_days(simpler, features):
-                    yield replaced(story, index, Operation(name, (*first, simpler, zone)))
-        for simpler_arguments in _simpler_arguments(name, arguments):
-            yield replaced(story, index, Operation(name, simpler_arguments))
-
-
-def _simpler_arguments(name: str, arguments: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
-    if name == "reopen":
-        yield arguments[0], True
-    if name == "add_once":
-        yield *arguments[:3], "UTC"
-    if name in ("add_interval", "add_once"):
-        at_s, job, length_s, *rest = arguments
-        for plain_s in _before(length_s, _PLAIN_LENGTHS_S):
-            yield at_s, job, plain_s, *rest
-    if name in ("add_invalid", "next_invalid"):
-        position = 2 if name == "add_invalid" else 1
-        fields = arguments[position].split(" ")
-        for index in range(len(fields)):
-            yield tuple(replaced(arguments, position, " ".join(replaced(fields, index, "*"))))
-
-
-def _with_simpler_times(story: list[Operation]) -> Iterator[list[Operation]]:
-    for index, (name, arguments) in enumerate(story):
-        if name == "wait":
-            anchor = NAMES[0] if arguments[0] == "now" else arguments[0]
-            for when in _before(arguments, [(anchor, delay_s) for delay_s in _PLAIN_DELAYS_S]):
-                yield replaced(story, index, Operation(name, when))
-        elif name in ("create", "next_time", "next_invalid"):
-            at_s, *rest = arguments
-            rounded = (at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
-            starts_s = (PLAIN_START_S, DUE_START_S, _AFTER_LEAP_DAY_S, *rounded)
-            for plain_s in _before(at_s, starts_s):
-                yield replaced(story, index, Operation(name, (plain_s, *rest)))
-
-
-def _with_first_names(story: list[Operation]) -> Iterator[list[Operation]]:
-    used = set(map(job_of, story))
+    for index, step in enumerate(story):
+        yield from (replaced(story, index, simpler) for simpler in _simpler_jobs(features, step))
+    for index, step in enumerate(story):
+        yield from (replaced(story, index, simpler) for simpler in _simpler_times(step))
     for new, old in itertools.combinations(NAMES, 2):
-        if old in used and new not in used:
-            yield [
-                Operation(name, tuple(new if value == old else value for value in arguments))
-                for name, arguments in story
-            ]
+        if old in jobs_of(story) and new not in jobs_of(story):
+            yield [_renamed(step, old, new) for step in story]
+
+
+def _simpler_jobs(features: Features, step: Action) -> Iterator[Action]:
+    if not step.is_valid:
+        fields = step.expression.split(" ")
+        for index in range(len(fields)):
+            yield step._replace(expression=" ".join(replaced(fields, index, "*")))
+        return
+    yield step._replace(zone="UTC", is_closed=True)
+    if step.expression:
+        for expression in _simpler_expressions(step.expression):
+            # The search of correct code may not end if an expression never matches.
+            if has_date(schedule_of(expression, features)):
+                yield step._replace(expression=expression)
+    elif step.name in ADDING:
+        for length_s in _before(step.seconds, _PLAIN_LENGTHS_S):
+            yield step._replace(seconds=length_s)
+
+
+def _simpler_times(step: Action) -> Iterator[Action]:
+    if step.name == "wait":
+        anchor = NAMES[0] if step.anchor == "now" else step.anchor
+        plain = (step._replace(anchor=anchor, seconds=delay_s) for delay_s in _PLAIN_DELAYS_S)
+        yield from _before(step, plain)
+    elif step.name in ("create", "next_time"):
+        rounded = (step.at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
+        for at_s in _before(step.at_s, (PLAIN_START_S, DUE_START_S, _AFTER_LEAP_DAY_S, *rounded)):
+            yield step._replace(at_s=at_s)
+
+
+def _renamed(step: Action, old: str, new: str) -> Action:
+    if step.job == old:
+        return step._replace(job=new)
+    return step._replace(anchor=new) if step.anchor == old else step
 
 
 def _before(current: T, simpler: Iterable[T]) -> Iterator[T]:
@@ -241,8 +208,3 @@ def _simpler_expressions(expression: str) -> Iterator[str]:
             span = term.partition("/")[0]
             simpler += (",".join(replaced(terms, at, part)) for part in (*span.split("-"), span))
         yield from (" ".join(replaced(fields, index, field)) for field in simpler if field != text)
-
-
-def _has_days(expression: str, features: Features) -> bool:
-    """Return whether an expression ever matches. The search of correct code may not end if not."""
-    return has_date(schedule_of(expression, features))

@@ -3,72 +3,127 @@
 from __future__ import annotations
 
 import dataclasses
+import datetime
 from collections.abc import Sequence
 
-from fuzzfarm.targets.kit import story_scripts
-from fuzzfarm.targets.kit.operations import Operation, can_replay
+from fuzzfarm.targets.kit import spelling, story_scripts, writing
 from fuzzfarm.targets.kit.story_scripts import Story
-from fuzzfarm.targets.scheduler.checks import rules
-from fuzzfarm.targets.scheduler.explaining.calls import IMPORTS, CallWriter
-from fuzzfarm.targets.scheduler.explaining.clocks import clock_for
-from fuzzfarm.targets.scheduler.explaining.endings import Ending
-from fuzzfarm.targets.scheduler.explaining.next_times import NextTimeWriter
-from fuzzfarm.targets.scheduler.explaining.observing import observe
-from fuzzfarm.targets.scheduler.explaining.runs import RunsWriter
-from fuzzfarm.targets.scheduler.subjects.code import OwnParts
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.due.judging import OwedRuns
+from fuzzfarm.targets.scheduler.checks.due.next_times import OwedTime
+from fuzzfarm.targets.scheduler.explaining.calls import IMPORTS, StepWriter
+from fuzzfarm.targets.scheduler.explaining.clocks import TimerClock, VariableClock
+from fuzzfarm.targets.scheduler.explaining.observing import observe, sample_of
+from fuzzfarm.targets.scheduler.explaining.runs import Ending, RunsWriter
+from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, in_form
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers, Avoids, Owed, Returns, Source
+from fuzzfarm.targets.toolkit.same_failure import can_repeat
 from fuzzfarm.targets.toolkit.scripts import Script, Step
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 
 class StoryWriter:
-    """The writer of a list of operations, with the creation of the subject and its fake clock.
+    """The writer of a story without waits, with the creation of the subject and its fake clock.
 
-    The operations are those that `observing.observe` takes. It makes them once more, so that the
-    steps have their real outcomes.
+    It makes the steps once more, so that they have their real outcomes.
     """
 
-    def __init__(self, parts: OwnParts, story: Sequence[Operation], *, hangs: bool = False) -> None:
-        """With `hangs`, the last operation is not made."""
+    def __init__(self, parts: OwnParts, story: Sequence[Action], *, hangs: bool = False) -> None:
+        """With `hangs`, the last step is not made."""
         self._parts = parts
         self._story = story
-        kind = RunsWriter if parts.next_time is None else NextTimeWriter
         # The sample adds the clocks that the story does not reach, but that it would after a fix.
-        sample = kind.sample(parts)
-        repeatable = story[:-1] if hangs else story
-        outcomes, self._use = observe(parts, [*sample, *repeatable])
-        sampled = outcomes[: len(sample)]
+        sample = sample_of(parts)
+        outcomes, self._use = observe(parts, [*sample, *(story[:-1] if hangs else story)])
+        self._sampled = outcomes[: len(sample)]
         self.outcomes = outcomes[len(sample) :]
-        self.clock = clock_for(parts, self._use, story[0].arguments[0])
-        self.calls = CallWriter(parts, self.clock)
-        self.subject = kind(parts, self.calls, sampled)
+        kind = TimerClock if parts.has_timers else VariableClock
+        self.clock = kind(parts, self._use, story[0].at_s)
+        self.calls = StepWriter(parts, self.clock)
+        packages, classes = parts.code.deliberate_errors()
+        if not all(step.is_valid for step in story):
+            classes = [*classes, *(parts.rejections or ())]
+        self.setting = spelling.rejecting(packages, classes)
+        self.runs = None
+        if parts.shape is not None:
+            self.runs = RunsWriter(parts, self.calls, self.setting, self._sampled)
 
     def steps(self, count: int | None = None) -> list[Step]:
-        """Return the first `count` operations, or all, and the preparations for the next one.
+        """Return the first `count` steps, or all, and the preparations for the next one.
 
         Call this once, because it advances the clock.
         """
         steps = [*map(Step, self.clock.opening)]
-        for index, operation in enumerate(self._story):
-            waiting = self.clock.advance(operation.arguments[0])
+        for index, step in enumerate(self._story):
+            waiting = self.clock.advance(step.at_s)
             if index > 1 and not waiting and self._story[index - 1].name != "behave":
                 waiting = self.clock.settling()
             steps += map(Step, waiting)
-            steps += self.subject.preparation(operation)
+            if self.runs is not None:
+                steps += self.runs.preparation(step)
             if index == count:
                 break
-            steps += self.subject.steps(operation, self.outcomes[index])
+            outcome = self.outcomes[index]
+            if self.runs is None:
+                code = self.calls.call(step)
+                steps.append(writing.earlier_step(self.setting, code, outcome.calls[-1]))
+            else:
+                steps += self.runs.steps(step, outcome)
         return steps
 
+    def wrong_answer(self, owed: Owed) -> Ending:
+        """Return the last step, with the demand that it gives what it owes."""
+        step = self._story[-1]
+        outcome = self.outcomes[-1]
+        if self.runs is not None:
+            assert isinstance(owed, OwedRuns), "a scheduler owes nothing else"
+            return self.runs.wrong_count(step, outcome, owed)
+        result = self.calls.call(step)
+        last = Step(result, writing.outcome_of(outcome.calls[-1]))
+        if isinstance(owed, OwedTime):
+            example = self._sampled[0].calls[-1].value
+            suffix = ""
+            if isinstance(example, datetime.datetime) and example.tzinfo and step.zone != "UTC":
+                # Around a clock change, `==` on two times says nothing about their instants.
+                suffix = ".timestamp()"
+                result = f"({result})" if self._parts.is_asynchronous else result
+            times = owed.right or filter(None, [owed.actual])
+            answers = [Source(self._answer(moment, example) + suffix) for moment in times]
+            owed = Returns(tuple(answers)) if owed.right else Avoids(next(iter(answers), None))
+            result += suffix
+        return Ending(last, writing.check(self.setting, {"answer": result}, owed))
+
+    def _answer(self, moment: datetime.datetime, example: object) -> str:
+        """Return a time in the type of an example of the function's answers."""
+        delay_s = moment.timestamp() - self._story[-1].at_s
+        if isinstance(example, datetime.timedelta):
+            return self.calls.value(datetime.timedelta(seconds=delay_s))
+        if not isinstance(example, int | float):
+            is_aware = getattr(example, "tzinfo", None) is not None
+            return self.calls.value(moment if is_aware else moment.replace(tzinfo=None))
+        form = Form.MILLISECONDS if self._parts.form is Form.MILLISECONDS else Form.TIMESTAMP
+        scale = 1000 if form is Form.MILLISECONDS else 1
+        if example < LONGEST_DELAY_S * scale:
+            return f"pytest.approx({delay_s * scale:.15g}, abs={scale / 1000:g})"
+        return self.calls.value(in_form(moment, form))
+
+    def watching(self) -> list[Step]:
+        """Return the statements that collect the exceptions of timers, tasks and threads."""
+        clock = self.clock
+        if self.runs is None or not self._parts.has_timers:
+            return []
+        self.runs.collects_errors = True
+        if clock.has_virtual_loop:
+            handler = 'lambda _, context: errors.append(context.get("exception"))'
+            return [Step(f"loop.set_exception_handler({handler})")]
+        hook = ("threading.excepthook", "lambda failure: errors.append(failure.exc_value)")
+        clock.fake = dataclasses.replace(clock.fake, more=(*clock.fake.more, hook))
+        return []
+
     def script(
-        self,
-        steps: Sequence[Step],
-        ending: Ending,
-        *,
-        imports: Sequence[str] = (),
-        definitions: Sequence[str] = (),
-        line: SourceLine | None = None,
+        self, steps: Sequence[Step], ending: Ending, line: SourceLine | None
     ) -> Script | None:
         """Return the script of some steps, or None if no short test can replace the clocks."""
         parts = self._parts
@@ -76,14 +131,22 @@ class StoryWriter:
             return None
         if parts.has_timers and parts.has_threads and parts.is_asynchronous:
             return None  # a script has a fake clock for an event loop or for threads, not for both
+        setting = self.setting
+        variables = [*self.clock.variables]
+        check = [*ending.check]
+        if self.runs is not None:
+            setting = self.runs.setting
+            if self.runs.collects_errors:
+                variables.append("errors = []")
+                check.append(self.runs.without_accidents())
         return Story(
-            imports=[*self.calls.spelling.imports, *IMPORTS, *imports],
-            definitions=[*self.clock.definitions, *definitions],
+            imports=[*self.calls.spelling.imports, *setting.imports, *IMPORTS],
+            definitions=[*setting.definitions, *self.clock.definitions],
             clock=self.clock.fake,
-            variables=self.clock.variables,
+            variables=variables,
             steps=[*steps, *ending.before],
             last=ending.last,
-            check=ending.check,
+            check=check,
             line=line,
             is_asynchronous=parts.is_asynchronous,
             has_virtual_loop=self.clock.has_virtual_loop,
@@ -92,63 +155,56 @@ class StoryWriter:
 
 
 def written(
-    parts: OwnParts, operations: Sequence[Operation], error: BaseException
+    parts: OwnParts, steps: Sequence[Action], error: BaseException
 ) -> tuple[str, Script | None]:
     """Return the right outcome in words, and the script of a story that ends with `error`."""
-    story = [operation for operation in operations if operation.name != "wait"]
-    writer = StoryWriter(parts, story, hangs=not can_replay(error))
-    is_accident = can_replay(error) and not isinstance(error, Violation)
-    if is_accident and writer.outcomes[-1].has_failed_removal:
-        ending = _in_removal(writer, error)
-        line = story_scripts.raising_line(error, parts.code.modules)
-        return ending.expected, writer.script([], ending, line=line)
-    steps = writer.steps(len(story) - 1)
-    line = writer.outcomes[-1].line if can_replay(error) else None
-    if isinstance(error, Violation) and error.rule != rules.ACCEPTS.name:
-        ending = writer.subject.wrong_answer(story, writer.outcomes[-1], error.facts)
-        return ending.expected, writer.script(steps, ending, line=line)
+    story = [step for step in steps if step.name != "wait"]
+    owed = error.owed if isinstance(error, Violation) else None
+    if owed is None or isinstance(owed, Answers):
+        return _accident(parts, story, owed.error if owed and owed.error else error)
+    if isinstance(owed, OwedRuns) and owed.since_s is not None:
+        position = sum(step.at_s <= owed.since_s for step in story[:-1])
+        story.insert(position, Action("recount", owed.since_s, owed.job))
+    writer = StoryWriter(parts, story)
+    earlier = [*writer.watching(), *writer.steps(len(story) - 1)]
+    return owed.words, writer.script(earlier, writer.wrong_answer(owed), writer.outcomes[-1].line)
 
-    raised = error
-    if isinstance(error, Violation):
-        raised = getattr(error.__cause__, "error", error)  # the exception of the rejection
-    line = story_scripts.raising_line(raised, parts.code.modules) or line
-    expected = story_scripts.instead_of(raised)
-    if story[-1].name == "look":
-        if not parts.has_timers:  # no script can reach the task or thread that has failed
-            return expected, None
-        ending = _in_background(writer, steps, raised)
-        return ending.expected, writer.script([], ending, imports=["import signal"], line=line)
-    *earlier, call = writer.subject.call(story[-1]).splitlines()
-    may_reject = story[-1].name in ("add_invalid", "next_invalid")
-    if may_reject:
+
+def _accident(
+    parts: OwnParts, story: Sequence[Action], error: BaseException
+) -> tuple[str, Script | None]:
+    """Return the words and the script for an exception or a hang."""
+    hangs = not can_repeat(error)
+    writer = StoryWriter(parts, story, hangs=hangs)
+    step = story[-1]
+    line = story_scripts.raising_line(error, parts.code.modules)
+    if not hangs:
+        line = line or writer.outcomes[-1].line
+    earlier = writer.watching()
+    collected = Ending(Step("errors", repr([error])), [])
+    if not hangs and writer.outcomes[-1].has_failed_removal:
+        earlier += writer.steps()
+        return "no exception from the removal", writer.script(earlier, collected, line)
+    earlier += writer.steps(len(story) - 1)
+    expected = "no exception, as the call is valid" if isinstance(error, Exception) else "an answer"
+    if not step.is_valid:
         expected = "a deliberate rejection, or no due time"
-    script = story_scripts.surviving(call, raised, may_reject=may_reject)
-    ending = Ending(expected, script.session[-1], script.test, [*map(Step, earlier)])
-    return expected, writer.script(steps, ending, imports=script.imports, line=line)
-
-
-def _in_removal(writer: StoryWriter, error: BaseException) -> Ending:
-    """Return a whole story in which a job gets an exception when it removes itself."""
-    assert isinstance(writer.subject, RunsWriter), "only a scheduler has jobs"
-    writer.subject.collects_errors = True
-    writer.clock.variables.append("errors = []")
-    last = Step("errors", repr([error]))
-    return Ending("no exception from the removal", last, ["assert not errors"], writer.steps())
-
-
-def _in_background(writer: StoryWriter, steps: Sequence[Step], error: BaseException) -> Ending:
-    """Return a whole story whose error no call has raised, but a timer, a task or a thread."""
-    if not can_replay(error):
-        script = scripts.raising(scripts.Setting(()), steps[-1].code, error, may_reject=False)
-        return Ending("no endless loop", script.session[-1], script.test, steps[:-1])
-    clock = writer.clock
-    before = [*steps]
-    clock.variables.append("errors = []")
-    if clock.has_virtual_loop:
-        handler = 'lambda _, context: errors.append(context.get("exception"))'
-        before.insert(0, Step(f"loop.set_exception_handler({handler})"))
+    may_fail = not step.is_valid
+    setting = writer.setting
+    if writer.runs is None:
+        call = writer.calls.call(step)
+    elif step.name != "look":
+        *statements, call = writer.runs.call(step).splitlines()
+        earlier += map(Step, statements)
+        may_fail |= step.name == "run_due" and writer.runs.may_fail
+        setting = writer.runs.setting
+    elif not parts.has_timers:  # no script can reach the task or thread that has failed
+        return expected, None
+    elif hangs:
+        expected = "no endless loop"
+        call = earlier.pop().code
     else:
-        hook = ("threading.excepthook", "lambda failure: errors.append(failure.exc_value)")
-        clock.fake = dataclasses.replace(clock.fake, more=(*clock.fake.more, hook))
-    last = Step("errors", repr([error]))
-    return Ending("no exception in the background", last, ["assert not errors"], before)
+        return "no exception in the background", writer.script(earlier, collected, line)
+    check = writing.check(setting, call, Answers(error, may_reject=may_fail))
+    ending = Ending(Step(call, writing.failure_of(error)), check)
+    return expected, writer.script(earlier, ending, line)

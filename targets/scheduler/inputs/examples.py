@@ -14,7 +14,7 @@ from fuzzfarm.targets.scheduler.checks.cron.clock_changes import zone_changes
 from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, CronField
 from fuzzfarm.targets.scheduler.inputs import expressions, invalid_fragments, start_times
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
-from fuzzfarm.targets.scheduler.inputs.probes import ON_TIME, Probe, decode
+from fuzzfarm.targets.scheduler.inputs.probes import ON_TIME, Demand, Probe, decode
 from fuzzfarm.targets.toolkit import drawing, token_mutations
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -164,7 +164,7 @@ def mutated(data: bytes, words: Words, rng: random.Random) -> bytes:
         fields[index] = token_mutations.mutated(fields[index], words, rng, other.expression)
     else:
         fields[index] = draw.choice(("*", _term(draw, field), _term(draw, field)))
-    probe = probe._replace(expression=" ".join(fields), ticks=other.ticks, only="")
+    probe = probe._replace(expression=" ".join(fields), ticks=other.ticks, only=Demand.ALL)
     return (probe if draw.chance(0.2) else _mostly_aimed(probe, draw)).encode()
 
 

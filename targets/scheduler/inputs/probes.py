@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import calendar
+import enum
 import itertools
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.kit.operations import replaced
+from fuzzfarm.targets.kit.reduction import replaced
 from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import END_S, seconds_of, text_of
 from fuzzfarm.targets.scheduler.inputs.start_times import ZONES
@@ -26,6 +27,16 @@ _ZONES_END_S: Final = calendar.timegm((2025, 1, 1, 0, 0, 0))
 """The time from which a subject's own database of time zones may differ from ours."""
 
 
+class Demand(enum.StrEnum):
+    """The things of which a claim of the gate demands only one."""
+
+    ALL = ""
+    SURVIVES = "survives"
+    ADVANCES = "advances"
+    MATCHES = "matches"
+    KEEPS_ZONE = "keeps-zone"
+
+
 class Probe(NamedTuple):
     """One question to a function, or the history of one job in a scheduler."""
 
@@ -34,8 +45,7 @@ class Probe(NamedTuple):
     start_s: float = PLAIN_START_S
     ticks: tuple[tuple[str, int], ...] = (ON_TIME,)
     """The time of each tick, as `Steps.wait` takes it. A function gets no ticks."""
-    only: str = ""
-    """The one thing that a claim of the gate demands."""
+    only: Demand = Demand.ALL
 
     def encode(self) -> bytes:
         """Return the input for the check."""
@@ -60,7 +70,7 @@ def decode(data: bytes) -> Probe | None:
     if zone not in ZONES or start_s >= (END_S if zone == "UTC" else _ZONES_END_S):
         return None
     ticks = [("now" if word[:3] == "now" else "a", int(word[3:])) for word in words.split()]
-    return Probe(expression, zone, start_s, tuple(ticks), only)
+    return Probe(expression, zone, start_s, tuple(ticks), Demand(only))
 
 
 def is_well_formed(probe: Probe) -> bool:

@@ -12,7 +12,7 @@ import functools
 import inspect
 import itertools
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.targets.kit import (
     accidents,
@@ -26,9 +26,9 @@ from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.kit.timeline import Timeline, imported
-from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Features, NextTime, Parts, Trait
+from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects import code_guesses
 from fuzzfarm.targets.scheduler.subjects.code_methods import roles_of
 from fuzzfarm.targets.scheduler.subjects.code_samples import (
@@ -36,10 +36,11 @@ from fuzzfarm.targets.scheduler.subjects.code_samples import (
     SAMPLE,
     SAMPLE_S,
     name_of,
+    sample_job,
     shapes_of,
 )
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
-from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, forms_for, in_form
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, bound, forms_for, in_form
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import cpu_time, remarks
@@ -57,7 +58,6 @@ SHAPES: Final = (
 _INVALID: Final = ("* * *", "x * * * *", "*/0 * * * *", "61 * * * *")
 """The samples that show whether the code validates an expression at all."""
 _INVALID_CPU_S: Final = 0.3
-_METHOD_TRAITS: Final = (Trait.PAUSE, Trait.RESTART, Trait.ADD_INTERVAL, Trait.ADD_ONCE)
 LONGEST_DELAY_S: Final = 10**9
 """The number above which a result is a timestamp, rather than the seconds to wait."""
 
@@ -76,7 +76,7 @@ class OwnParts(Parts):
     def raw_answer(self, expression: str, after: datetime.datetime) -> object:
         """Return the result of the user's function in its own form."""
         bindings = [self.calls["create"], self.calls["next_time"]]
-        with timeline_of(self, after.timestamp()) as timeline:
+        with self.timeline(after.timestamp()) as timeline:
             return _answer(self.code, bindings, self.form, timeline, expression, after)
 
 
@@ -91,10 +91,10 @@ def adapt(sampler: Sampler) -> Parts:
     shown_operations = set(parts.names)
     if isinstance(parts, OwnParts) and parts.shape is not None:
         shown_operations.difference_update(parts.shape.unproven)
-    for trait in _METHOD_TRAITS:
-        operation = trait.replace("-", "_")
-        evidence = f"it has no suitable method {operation}"
-        sampler.require(trait, is_observed=operation in shown_operations, evidence=evidence)
+    for row in TABLE.values():
+        if row.trait in tuple(Trait):
+            evidence = f"it has no suitable method {row.name}"
+            sampler.require(row.trait, is_observed=row.name in shown_operations, evidence=evidence)
     return dataclasses.replace(parts, rejections=_rejections(sampler, parts))
 
 
@@ -138,12 +138,11 @@ def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] |
 
     def send(expression: bytes) -> None:
         try:
-            with recorded.recording(), timeline_of(parts, SAMPLE_S) as timeline:
+            with recorded.recording(), parts.timeline(SAMPLE_S) as timeline:
                 if parts.next_time is not None:
                     parts.next_time(timeline)(expression.decode(), moment_of(SAMPLE_S))
                 elif parts.scheduler is not None:
-                    scheduler = parts.scheduler(timeline)
-                    scheduler.add("a", expression.decode(), moment_of(SAMPLE_S), "UTC")
+                    parts.scheduler(timeline).make(sample_job("add", expression.decode()))
         except RejectionError as rejection:
             errors.append(rejection.error)
         except Exception:  # an accident is no sign of validation
@@ -159,10 +158,6 @@ def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] |
     if not errors or isinstance(errors[0], ValueError):
         return (ValueError,)
     return ()
-
-
-def _bound(roles: Binding, function: Any, form: Form, values: Mapping[str, Any]) -> Any:
-    return roles.bind(function, converted(values, roles, form))
 
 
 def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
@@ -263,9 +258,9 @@ def _answer(
     values = {"expression": expression, "now": after, "zone": str(after.tzinfo)}
     function = code.function
     if code.is_method:
-        instance = code.call(_bound(calls[0], code.owner, form, values), time=timeline)
+        instance = code.call(bound(code.owner, calls[0], values, form), time=timeline)
         function = getattr(instance, code.name.qualname.rpartition(".")[2])
-    answer = code.call(_bound(calls[-1], function, form, values), time=timeline)
+    answer = code.call(bound(function, calls[-1], values, form), time=timeline)
     if form is Form.MILLISECONDS and type(answer) in (int, float):
         return answer / 1000
     return answer
@@ -276,7 +271,7 @@ def _next_time(ask: Callable[..., object], timeline: Timeline) -> NextTime:
         answer = ask(timeline, expression, after)
         found = _time_in(answer, after)
         if found is None and answer is not None:
-            raise Violation("due: the result is not a time", shown(answer))
+            raise Violation("the result is not a time", shown(answer), check="due")
         return found
 
     return next_time

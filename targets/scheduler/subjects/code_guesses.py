@@ -3,33 +3,23 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 from collections.abc import Sequence
-from typing import Final
 
 from fuzzfarm.targets.kit import accidents, guesses, sample_sessions
 from fuzzfarm.targets.kit.guesses import Basis, Question
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.interface import ADDING
-from fuzzfarm.targets.scheduler.subjects.code_methods import Method
+from fuzzfarm.targets.scheduler.operations import TABLE, SchedulerRow
+from fuzzfarm.targets.scheduler.subjects.code_methods import Method, with_partners
 from fuzzfarm.targets.scheduler.subjects.code_samples import (
     FURTHER_SAMPLES,
-    SAMPLE_S,
     Fit,
     Story,
-    add_sample,
+    sample_job,
     units_of,
 )
-from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import Shape
 from fuzzfarm.targets.toolkit.calls import Call, Ending
-
-_MEANINGS: Final = {
-    "add": "to add a cron job",
-    "add_interval": "to add a job that repeats",
-    "add_once": "to add a job that runs once",
-    "pause": "to keep a job from running",
-    "restart": "to keep the jobs",
-}
 
 
 def confirmed(fit: Fit) -> Shape:
@@ -55,10 +45,9 @@ class _Guesses:
         for operation in ADDING:
             if operation != self._known and operation in self._shape.methods:
                 self._confirm_adding(operation)
-        if "pause" in self._shape.methods:
-            self._confirm_change("pause", should_run=False)
-        if "restart" in self._shape.methods:
-            self._confirm_change("restart", should_run=True)
+        for row in TABLE.values():
+            if row.keeps_running is not None and row.name in self._shape.methods:
+                self._confirm_change(row)
         used = {method.name for method in self._shape.methods.values()}
         # A name such as `add_job` is tried for every kind of job, and needs to add only one.
         asked = {name: question for name, question in self._asked[::-1] if name not in used}
@@ -70,10 +59,10 @@ class _Guesses:
         """Raise FarmError unless the expression of a job has an effect on its runs."""
         if guesses.basis_of(self._code, "add") is not Basis.GUESSED:
             return
-        usual = self._after("")
+        usual = self._trial.story(self._shape, sample_job("add"))
         stories = []
         for expression in FURTHER_SAMPLES:
-            story = self._trial.story(self._shape, "add", functools.partial(_add, expression))
+            story = self._trial.story(self._shape, sample_job("add", expression))
             if story.delays_s not in (None, usual.delays_s) or self._is_accident(story):
                 return
             stories.append(story)
@@ -88,8 +77,8 @@ class _Guesses:
     def _confirm_removal(self) -> None:
         """Raise FarmError if a job goes on running after a method such as `cancel`."""
         name = self._shape.methods["remove"].name
-        # `remove` is the name that the target's own interface has.
-        if name.startswith("remove") or guesses.basis_of(self._code, "remove") is not Basis.GUESSED:
+        is_sure = name in TABLE["remove"].sure_names
+        if is_sure or guesses.basis_of(self._code, "remove") is not Basis.GUESSED:
             return
         story = self._after("remove")
         if story.delays_s and max(story.delays_s) > 0:
@@ -114,8 +103,7 @@ class _Guesses:
         attempts = []
         for unit in units_of(method, operation, shape.form):
             candidate = _with_method(shape, operation, dataclasses.replace(method, unit=unit))
-            adding = functools.partial(add_sample, operation=operation)
-            attempts.append((candidate, self._trial.story(candidate, operation, adding)))
+            attempts.append((candidate, self._trial.story(candidate, sample_job(operation))))
         # An accident is the best evidence, and an error for a wrong unit is the worst.
         candidate, story = max(
             attempts, key=lambda pair: (self._is_accident(pair[1]), pair[1].delays_s is not None)
@@ -127,13 +115,14 @@ class _Guesses:
         else:  # the loss of a kind of job that was shown is that of a trait
             self._leave_out(operation, story)
 
-    def _confirm_change(self, operation: str, *, should_run: bool) -> None:
+    def _confirm_change(self, row: SchedulerRow) -> None:
+        operation = row.name
         if self._basis(operation) is not Basis.GUESSED:
             return
         story = self._after(operation)
         if self._is_accident(story):
             self._keep(operation, self._shape)
-        elif story.delays_s is None or any(story.delays_s) != should_run:
+        elif story.delays_s is None or any(story.delays_s) != row.keeps_running:
             self._leave_out(operation, story)
 
     def _keep(self, operation: str, shape: Shape) -> None:
@@ -145,29 +134,20 @@ class _Guesses:
     def _leave_out(self, operation: str, story: Story) -> None:
         shape = self._shape
         name = shape.methods[operation].name
-        is_answered = _trait_of(operation) in self._code.contract.lacks
+        is_answered = TABLE[operation].trait in self._code.contract.lacks
         if self._basis(operation) is Basis.GUESSED and not is_answered:
             session = self._session(story)
-            question = guesses.about_method(operation, name, _MEANINGS[operation], session)
+            question = guesses.about_method(operation, name, TABLE[operation].meaning, session)
             self._asked.append((name, question))
-        gone = ("pause", "resume") if operation == "pause" else (operation,)
-        methods = {key: method for key, method in shape.methods.items() if key not in gone}
-        self._shape = dataclasses.replace(shape, methods=methods)
+        methods = {key: method for key, method in shape.methods.items() if key != operation}
+        self._shape = dataclasses.replace(shape, methods=with_partners(methods))
 
     def _basis(self, operation: str) -> Basis:
-        return guesses.basis_of(self._code, operation, trait=_trait_of(operation))
+        return guesses.basis_of(self._code, operation, trait=TABLE[operation].trait)
 
     def _after(self, change: str) -> Story:
-        """Return the runs of a sample job after an operation, or after none."""
-
-        def prepare(scheduler: OwnScheduler) -> None:
-            add_sample(scheduler, self._known)
-            if change == "restart":
-                scheduler.restart(moment_of(SAMPLE_S))
-            elif change:
-                getattr(scheduler, change)("a")
-
-        return self._trial.story(self._shape, self._known, prepare)
+        """Return the runs of a sample job after an operation."""
+        return self._trial.story(self._shape, sample_job(self._known), Action(change, job="a"))
 
     def _is_accident(self, story: Story) -> bool:
         return any(accidents.is_accident_of_guess(self._code, call) for call in story.made)
@@ -185,14 +165,6 @@ def _with_one_tick(made: Sequence[Call], shape: Shape) -> list[Call]:
     answering = (call for call in ticks if call.ending is not Ending.RESULT or call.value)
     shown = next(answering, ticks[-1] if ticks else None)
     return [call for call in own if call is shown or call.operation != shape.tick_name]
-
-
-def _trait_of(operation: str) -> str:
-    return operation.replace("_", "-")
-
-
-def _add(expression: str, scheduler: OwnScheduler) -> None:
-    scheduler.add("a", expression, moment_of(SAMPLE_S), "UTC")
 
 
 def _by_results(shape: Shape) -> Shape:

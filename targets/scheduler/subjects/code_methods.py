@@ -13,35 +13,12 @@ from fuzzfarm.targets.kit.binding import Binding, Role
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.operations import TABLE, SchedulerRow
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
 from fuzzfarm.targets.support import signatures
 
 _ANY_JOB: Final = ("add", "add_job", "schedule", "register", "add_task")
 """The names that leave open which kind of job a method adds."""
-_USUAL: Final = {
-    "add": ("add_cron", "add_cron_job", "schedule_cron", "cron"),
-    "add_interval": (
-        *("add_interval", "add_interval_job", "schedule_interval", "interval", "every"),
-        *("add_every", "run_every", "call_every", "schedule_every"),
-        *("add_periodic", "schedule_periodic", "add_recurring", "run_repeating", "repeat"),
-    ),
-    "add_once": (
-        *("add_once", "schedule_once", "run_once", "once", "add_one_off", "add_one_shot"),
-        *("add_at", "call_at", "run_at", "schedule_at", "at"),
-        *("call_later", "run_later", "run_after", "schedule_in", "add_timeout", "after"),
-    ),
-    "remove": (
-        *("remove", "remove_job", "unschedule", "cancel", "unregister", "remove_task"),
-        *("cancel_job", "cancel_task", "delete", "delete_job"),
-    ),
-    "run_due": ("run_due", "run_pending", "tick", "due_jobs", "pop_due", "due", "poll"),
-    "pause": ("pause", "pause_job", "disable", "disable_job"),
-    "resume": ("resume", "resume_job", "enable", "enable_job"),
-    "restart": ("restart",),
-}
-"""The usual names of each method of the interface."""
-TIMING: Final = {"add": "expression", "add_interval": "interval", "add_once": "due"}
-"""The role that specifies when a job runs, for each operation that adds one."""
 _CALLBACK: Final = r"callback|func|function|fn|action|handler|target"
 _PARAMETERS: Final = (
     Role("name", r"(job_?|task_?)?(name|id|key)"),
@@ -89,22 +66,18 @@ def roles_of(
 def methods_of(code: Code, features: Features) -> dict[str, Method]:
     """Return the method for each operation that may have one. Raise MisfitError for too few."""
     found = {}
-    for operation in _USUAL:
-        if method := next(_candidates(code, operation, features), None):
+    for operation, row in TABLE.items():
+        if method := next(_candidates(code, row, features), None):
             found[operation] = method
         elif declared := code.methods.get(operation):
             raise MisfitError(
                 f"methods.{operation} names {declared!r}, but {code.name.qualname} has no such "
                 "method with suitable parameters"
             )
-    if "resume" not in found or "pause" not in found:
-        found.pop("pause", None)
-        found.pop("resume", None)
-    missing = []
+    found = with_partners(found)
+    missing = [row.name for row in TABLE.values() if row.is_required and row.name not in found]
     if found.keys().isdisjoint(ADDING):
-        missing.append("add")
-    if "remove" not in found:
-        missing.append("remove")
+        missing.insert(0, "add")
     if missing:
         raise MisfitError(
             f"{code.name.qualname} has no suitable method {' or '.join(missing)} (if it has "
@@ -116,6 +89,12 @@ def methods_of(code: Code, features: Features) -> dict[str, Method]:
             "`timezone`"
         )
     return found
+
+
+def with_partners(methods: Mapping[str, Method]) -> dict[str, Method]:
+    """Return the methods without those that cannot be tested alone."""
+    available = ("", *methods)
+    return {name: method for name, method in methods.items() if TABLE[name].partner in available}
 
 
 def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
@@ -130,19 +109,18 @@ def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
     return found
 
 
-def _usual_names(operation: str) -> tuple[str, ...]:
+def _usual_names(row: SchedulerRow) -> tuple[str, ...]:
     """Return the names to try in order. A name for any job most likely adds a cron job."""
-    if operation == "add":
-        return (*_ANY_JOB, *_USUAL[operation])
-    if operation in ADDING:
-        return (*_USUAL[operation], *_ANY_JOB)
-    return _USUAL[operation]
+    names = (*row.sure_names, *row.guessed_names)
+    if row.timing == "expression":
+        return (*_ANY_JOB, *names)
+    return (*names, *_ANY_JOB) if row.timing else names
 
 
-def _candidates(code: Code, operation: str, features: Features) -> Iterator[Method]:
-    declared = code.methods.get(operation)
+def _candidates(code: Code, row: SchedulerRow, features: Features) -> Iterator[Method]:
+    declared = code.methods.get(row.name)
     if declared is None:
-        names = [name for name in _usual_names(operation) if name not in code.methods.values()]
+        names = [name for name in _usual_names(row) if name not in code.methods.values()]
     else:
         names = [declared] if declared else []
     for name in names:
@@ -151,17 +129,17 @@ def _candidates(code: Code, operation: str, features: Features) -> Iterator[Meth
         function = getattr(code.function, name)
         if not callable(function):
             continue
-        if operation in ADDING:
+        if row.timing:
             is_specific = bool(declared) or name not in _ANY_JOB
-            method = _adding(name, function, operation, features, is_specific=is_specific)
+            method = _adding(name, function, row.timing, features, is_specific=is_specific)
         else:
-            method = _changing(name, function, operation)
+            method = _changing(name, function, row)
         if method is not None:
             yield method
 
 
-def _changing(name: str, function: Any, operation: str) -> Method | None:
-    if operation in ("run_due", "restart"):
+def _changing(name: str, function: Any, row: SchedulerRow) -> Method | None:
+    if not row.takes_job:
         return Method(name, roles_of(function, ("now",), (), skip=1))
     roles = roles_of(function, ("name", "now"), (), skip=1)
     # A `pause()` without a name stops the whole scheduler.
@@ -169,20 +147,20 @@ def _changing(name: str, function: Any, operation: str) -> Method | None:
 
 
 def _adding(
-    name: str, function: Any, operation: str, features: Features, *, is_specific: bool
+    name: str, function: Any, timing: str, features: Features, *, is_specific: bool
 ) -> Method | None:
-    timing = TIMING[operation]
     roles = _adding_roles(function, timing, features)
     parameter = roles.parameter(timing)
     if parameter is None or not roles.takes("name"):
         return None
     if is_specific:
         return Method(name, roles)
-    meanings = {role.name for role in _PARAMETERS if role.fits(parameter)} & {*TIMING.values()}
+    meanings = {role.name for role in _PARAMETERS if role.fits(parameter)}
+    meanings &= {row.timing for row in TABLE.values()}
     is_required = parameter.default is parameter.empty
     means_other_timing = bool(meanings) and timing not in meanings
     # A parameter such as `when` or `interval` may take an expression too.
-    if operation != "add" and (roles.unknown or means_other_timing):
+    if timing != "expression" and (roles.unknown or means_other_timing):
         return None
     return Method(name, roles, is_certain=meanings == {timing} and is_required)
 

@@ -7,24 +7,28 @@ import dataclasses
 import functools
 import inspect
 import itertools
+import sys
+import threading
+import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from types import FrameType
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.kit import (
-    life_cycle,
-)
+from fuzzfarm.targets.kit import life_cycle
+from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
+from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects import program
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
-from fuzzfarm.targets.scheduler.subjects.code_reentry import forbids_reentry
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, forms_for, spans_for
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.world.surroundings import namespace_of
 
 SAMPLE: Final = "* * * * *"
 SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
@@ -33,15 +37,8 @@ FURTHER_SAMPLES: Final = {"5 4 * * *": 57_870, "7 * * * *": 390}
 _MOST_CALLS: Final = 200
 SAMPLE_DELAY_S: Final = 120
 """The interval of a sample job, and the time until a sample job with one due time is due."""
-TICKS_S: Final = {
-    "add": (30, 31, 60, 90, 91, 691),
-    "add_interval": (1, 60, 91, 120, 121, 200, 240, 241, 361),
-    "add_once": (60, 120, 121, 200, 240, 241, 361),
-}
-"""The seconds from adding a sample job to each tick, so that one bug cannot hide the shape."""
-
-
-Preparation = Callable[[OwnScheduler], object]
+_THREAD_LOCK: Final = type(threading.Lock())
+_OF_A_LIVE_THREAD: Final = "_tstate_lock"
 
 
 class Story(NamedTuple):
@@ -88,8 +85,34 @@ class _Watched(OwnScheduler):
     forbids_reentry = False
 
     def _run(self, name: str) -> Any:
-        self.forbids_reentry |= forbids_reentry(self._code)
+        self.forbids_reentry |= _forbids_reentry(self._code)
         return super()._run(name)
+
+
+def _forbids_reentry(code: Code) -> bool:
+    """Return whether the current job runs under a plain lock, or in an event loop's executor."""
+    frames = [frame for frame, _ in traceback.walk_stack(sys._getframe())]
+    # The simulated loop calls such a job at once, whereas a real one gives it another thread.
+    if any(frame.f_code.co_name == "run_in_executor" for frame in frames):
+        return True
+    own = (frame for frame in frames if code.is_own(frame.f_globals.get("__name__")))
+    return any(_is_held(value) for frame in own for value in _values_in(frame))
+
+
+def _values_in(frame: FrameType) -> Iterator[object]:
+    yield from [*frame.f_globals.values()]
+    for variable in [*frame.f_locals.values()]:
+        yield variable
+        attributes = {**namespace_of(type(variable)), **namespace_of(variable)}
+        yield from (value for name, value in attributes.items() if name != _OF_A_LIVE_THREAD)
+
+
+def _is_held(value: Any) -> bool:
+    kind = type(value)
+    if kind is threading.Condition:
+        return _is_held(value._lock)
+    is_of_tasks = kind.__module__ == "asyncio.locks" and hasattr(kind, "locked")
+    return (kind is _THREAD_LOCK or is_of_tasks) and bool(value.locked())
 
 
 def shapes_of(sampler: Sampler, features: Features) -> Iterator[Fit]:
@@ -215,35 +238,33 @@ class Trial:
             runs = self._observe(shape, operation)
         return runs
 
-    def story(self, shape: Shape, operation: str, prepare: Preparation) -> Story:
-        """Return the outcome of a further sample, in which `prepare` adds the job."""
+    def story(self, shape: Shape, *steps: Action) -> Story:
+        """Return the outcome of a further sample, whose first step adds the job."""
         delays_s = None
         # A wrong guess can fail in any way, and the record has the error.
         with recorded.recording(_MOST_CALLS) as made, contextlib.suppress(Exception):
-            delays_s = self._observe(shape, operation, prepare).delays_s
+            delays_s = self._observe(shape, steps[0].name, steps).delays_s
         return Story([*made], delays_s)
 
-    def _observe(self, shape: Shape, operation: str, prepare: Preparation | None = None) -> _Runs:
+    def _observe(self, shape: Shape, operation: str, steps: Sequence[Action] = ()) -> _Runs:
         """Add a job, and let time pass. Only a scheduler without timers gets ticks."""
         delays_s: list[float] = []
         with Timeline(
             begin_s=SAMPLE_S, is_asynchronous=shape.is_asynchronous, has_threads=True
         ) as timeline:
             threaded = dataclasses.replace(shape, has_threads=True)
-            if prepare is None:
-                scheduler = _Watched(threaded, timeline, self._open)
-                add_sample(scheduler, operation)
-            else:  # the life cycle is known by now, and a new attempt would hide its calls
-                scheduler = _Watched(threaded, timeline)
-                prepare(scheduler)
-            for tick_s in TICKS_S[operation]:
+            # A further sample knows the life cycle, and a new attempt would hide its calls.
+            scheduler = _Watched(threaded, timeline, None if steps else self._open)
+            for step in steps or [sample_job(operation)]:
+                scheduler.make(step._replace(at_s=timeline.time()))
+            for tick_s in TABLE[operation].ticks_s:
                 _wait_until(tick_s, scheduler, timeline)
                 if not shape.has_timers:
-                    names = scheduler.run_due(moment_of(timeline.time()))
+                    names = scheduler.make(Action("run_due", timeline.time()))
                     delays_s += [timeline.elapsed_s] * names.count("a")
                 called = scheduler.take_runs()
                 delays_s += (run.at_s - SAMPLE_S for run in called if run.name == "a")
-                if delays_s and operation == "add" and prepare is None:
+                if delays_s and operation == "add" and not steps:
                     break
             has_threads = timeline.has_started_threads
         if shape.has_timers and "run_due" in shape.methods and not any(delays_s):
@@ -289,14 +310,9 @@ def _declaring(sampler: Sampler, methods: Mapping[str, str]) -> Iterator[None]:
         sampler.code.methods = declared
 
 
-def add_sample(scheduler: OwnScheduler, operation: str) -> None:
-    """Add the job `a` at the time of the samples."""
-    if operation == "add":
-        scheduler.add("a", SAMPLE, moment_of(SAMPLE_S), "UTC")
-    elif operation == "add_interval":
-        scheduler.add_interval("a", SAMPLE_DELAY_S)
-    else:
-        scheduler.add_once("a", moment_of(SAMPLE_S + SAMPLE_DELAY_S))
+def sample_job(operation: str, expression: str = SAMPLE) -> Action:
+    """Return the step that adds the job `a` at the time of the samples."""
+    return Action(operation, SAMPLE_S, "a", expression, seconds=SAMPLE_DELAY_S)
 
 
 def units_of(method: Method, operation: str, form: Form) -> Sequence[Form | Span | None]:

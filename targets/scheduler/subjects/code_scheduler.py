@@ -14,11 +14,11 @@ from fuzzfarm.targets.kit.binding import Binding
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.checks.due.failing_jobs import JobError, is_job_error
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
-from fuzzfarm.targets.scheduler.interface import Behavior, Run
+from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, JobError, Run, is_job_error
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method
-from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, in_form
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, bound, in_form
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
@@ -79,7 +79,7 @@ class Shape:
 
 
 class OwnScheduler:
-    """An instance of the user's class as a `JobScheduler` that is `Pausing` and `Restarting`."""
+    """An instance of the user's class as a `JobScheduler`."""
 
     def __init__(
         self,
@@ -92,7 +92,7 @@ class OwnScheduler:
         self._shape = shape
         self._timeline = timeline
         self._runs: list[Run] = []
-        self._behaviors: dict[str, Behavior] = {}
+        self._behaviors: dict[str, Behavior | None] = {}
         self._errors: list[Exception] = []
         """The exceptions of the calls that callbacks have made, which the scheduler may swallow."""
         self.has_failed_removal = False
@@ -118,8 +118,7 @@ class OwnScheduler:
             "clock": lambda: in_form(self._now(), shape.form),
             "listener": self._listen,
         }
-        given = converted(values, shape.constructor, shape.form)
-        return shape.constructor.bind(shape.code.function, given)
+        return bound(shape.code.function, shape.constructor, values, shape.form)
 
     def _listen(self, job: object, *_: object, **__: object) -> _Result:
         self.announced = job
@@ -129,21 +128,20 @@ class OwnScheduler:
         """Call the class with the current time, which differs when it is reopened."""
         return self._creation()(*arguments, **keywords)
 
-    def bound(self, operation: str, **values: Any) -> functools.partial[Any]:
-        """Return the call of the user's method. `now`, `zone` and `callback` have defaults."""
-        method = self._shape.methods[operation]
-        name = values.get("name", "")
+    def bound(self, step: Action) -> functools.partial[Any]:
+        """Return the call of the user's method."""
+        method = self._shape.methods[step.name]
 
         def callback(*_: object, **__: object) -> _Result:
-            return self._run(name)
+            return self._run(step.job)
 
         async def awaited(*_: object, **__: object) -> None:
-            await self._run(name)
+            await self._run(step.job)
 
         job = awaited if self._shape.needs_coroutine_functions else callback
-        values = {"now": self._now(), "zone": "UTC", "callback": job, **values}
-        given = converted(values, method.roles, self._shape.form, method.unit)
-        return method.roles.bind(getattr(self.instance.value, method.name), given)
+        function = getattr(self.instance.value, method.name)
+        values = step.values | {"callback": job}
+        return bound(function, method.roles, values, self._shape.form, method.unit)
 
     def names_in(self, result: object) -> list[str]:
         """Return the jobs that a result of `run_due` names."""
@@ -151,50 +149,38 @@ class OwnScheduler:
             return []
         return [_name_in(item) for item in result]
 
-    def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
-        """Add a cron job."""
-        self._add("add", name, expression=expression, now=now, zone=zone)
+    def make(self, step: Action) -> list[str]:
+        """Make a step. Return the job of each run that a tick reports in its result."""
+        match step.name:
+            case "run_due":
+                return self._tick(step)
+            case "behave":
+                self._behaviors[step.job] = step.behavior
+            case "reopen":
+                self._reopen(is_closed=step.is_closed)
+            case "close":
+                self.close()
+            case name if name in self._shape.methods:
+                self._call(step)
+        return []
 
-    def add_interval(self, name: str, interval: int) -> None:
-        """Add a job that runs every `interval` seconds."""
-        self._add("add_interval", name, interval=interval)
+    def _call(self, step: Action) -> None:
+        if step.name in ADDING:
+            self._behaviors.pop(step.job, None)
+        with _ignoring_job_errors():
+            result = self._code.call(self.bound(step), time=self._timeline)
+            if step.name == "restart" and isinstance(result, self._code.function):
+                self.instance.value = result
 
-    def add_once(self, name: str, due: datetime.datetime) -> None:
-        """Add a job that runs once."""
-        self._add("add_once", name, due=due)
-
-    def _add(self, operation: str, name: str, **values: object) -> None:
-        self._behaviors.pop(name, None)
-        self._call(operation, name=name, **values)
-
-    def remove(self, name: str) -> None:
-        """Remove a job."""
-        self._call("remove", name=name)
-
-    def run_due(self, now: datetime.datetime) -> list[str]:
-        """Tick. Return the names of the jobs that have run, unless their callbacks were called."""
+    def _tick(self, step: Action) -> list[str]:
         with self._passing_on_failures():
-            result = self._code.call(self.bound("run_due", now=now), time=self._timeline)
+            result = self._code.call(self.bound(step), time=self._timeline)
             if isinstance(result, Iterable):  # a generator runs its jobs only when it is read
                 result = self._code.call(list, result)
         self.wait(0)  # a callback may run in a task of its own
         return [] if self.has_called else self.names_in(result)
 
-    def pause(self, name: str) -> None:
-        """Pause a job."""
-        self._call("pause", name=name)
-
-    def resume(self, name: str, now: datetime.datetime) -> None:
-        """Resume a job."""
-        self._call("resume", name=name, now=now)
-
-    def restart(self, now: datetime.datetime) -> None:
-        """Call `restart`, which may return a new instance."""
-        result = self._call("restart", now=now)
-        if isinstance(result, self._code.function):
-            self.instance.value = result
-
-    def reopen(self, *, is_closed: bool) -> None:
+    def _reopen(self, *, is_closed: bool) -> None:
         """Replace the instance with a new one on the same files."""
         with _ignoring_job_errors():
             if is_closed:
@@ -203,10 +189,6 @@ class OwnScheduler:
                 self.instance.reopen_unclosed()
         if not self.instance.is_open:
             self.instance.start()
-
-    def set_behavior(self, name: str, behavior: Behavior) -> None:
-        """Change what the callback of a job does from now on."""
-        self._behaviors[name] = behavior
 
     def take_runs(self) -> list[Run]:
         """Return the calls of callbacks that have not been taken yet."""
@@ -273,10 +255,6 @@ class OwnScheduler:
     def _now(self) -> datetime.datetime:
         return moment_of(self._timeline.time())
 
-    def _call(self, operation: str, **values: object) -> Any:
-        with _ignoring_job_errors():
-            return self._code.call(self.bound(operation, **values), time=self._timeline)
-
     def _run(self, name: str) -> _Result:
         """Record a run. A job that is awaited acts only then, like a coroutine function."""
         if self._shape.ignores_callbacks:
@@ -297,7 +275,7 @@ class OwnScheduler:
             raise JobError(f"the job {name!r} fails")
         if behavior is Behavior.REMOVES_ITSELF:
             with self._removing(name):
-                return self.bound("remove", name=name)()
+                return self.bound(Action("remove", self._timeline.time(), name))()
         return None
 
     async def _act_awaited(self, name: str, behavior: Behavior | None) -> None:

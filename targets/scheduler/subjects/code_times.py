@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import datetime
 import enum
+import functools
 import re
 import zoneinfo
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from fuzzfarm.targets.kit.binding import Binding
@@ -56,10 +57,14 @@ def spans_for(call: Binding, role: str) -> list[Span]:
     return [Span.SECONDS, Span.TIMEDELTA]
 
 
-def converted(
-    values: Mapping[str, Any], roles: Binding, form: Form, unit: Form | Span | None = None
-) -> dict[str, object]:
-    """Return the values of a call as the parameters take them.
+def bound(
+    function: Callable[..., Any],
+    roles: Binding,
+    values: Mapping[str, Any],
+    form: Form,
+    unit: Form | Span | None = None,
+) -> functools.partial[Any]:
+    """Return the call of a function, with the values in the form that its parameters take.
 
     `unit` is the representation of the interval or the due time, if the call has one.
     """
@@ -75,7 +80,7 @@ def converted(
         found["due"] = _time_for(roles.hint("due"), values["due"], unit)
     if re.search("tzinfo|ZoneInfo", roles.hint("zone")):
         found["zone"] = zoneinfo.ZoneInfo(values["zone"])
-    return found
+    return roles.bind(function, found)
 
 
 def _time_for(hint: str, moment: datetime.datetime, form: Form) -> Any:

@@ -12,13 +12,13 @@ from typing import Final
 from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import expressions
-from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
-from fuzzfarm.targets.scheduler.explaining.calls import CallWriter
+from fuzzfarm.targets.scheduler.explaining.calls import StepWriter
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
 from fuzzfarm.targets.scheduler.inputs import examples, probes
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
-from fuzzfarm.targets.scheduler.inputs.probes import Probe, decode
+from fuzzfarm.targets.scheduler.inputs.probes import Demand, Probe, decode
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts, with_zones
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
 from fuzzfarm.targets.toolkit import drawing
@@ -84,20 +84,20 @@ def _unusual_syntax(probe: Probe) -> set[str]:
 
 
 def _steps(probe: Probe, parts: OwnParts) -> list[Step]:
-    writer = CallWriter(parts, VariableClock(parts, ClockUse(), probe.start_s))
+    writer = StepWriter(parts, VariableClock(parts, ClockUse(), probe.start_s))
     after = moment_of(probe.start_s, probe.zone)
     steps = []
     if not any(call.takes("now") for call in parts.calls.values()):
         steps.append(_clock_step(probe.start_s))
     if parts.scheduler is None:
-        values = {"expression": probe.expression, "now": after, "zone": probe.zone}
-        with _last_step(steps, writer.next_time(values)) as results:
+        question = Action("next_time", probe.start_s, expression=probe.expression, zone=probe.zone)
+        with _last_step(steps, writer.call(question)) as results:
             answer = parts.raw_answer(probe.expression, after)
             is_time = isinstance(answer, datetime.datetime | datetime.timedelta)
             results.append(str(answer) if is_time else answer)
         return steps
     outside = "scheduler  # while it is created, waits or is closed"
-    with _last_step(steps, outside), timeline_of(parts, probe.start_s) as timeline:
+    with _last_step(steps, outside), parts.timeline(probe.start_s) as timeline:
         _play(probe, parts, timeline, writer, steps)
     return steps
 
@@ -117,18 +117,16 @@ def _last_step(steps: list[Step], line: str) -> Iterator[list[object]]:
 
 
 def _play(
-    probe: Probe, parts: OwnParts, timeline: Timeline, writer: CallWriter, steps: list[Step]
+    probe: Probe, parts: OwnParts, timeline: Timeline, writer: StepWriter, steps: list[Step]
 ) -> None:
     """Add the steps of a probe's history, up to the first exception."""
     assert parts.shape is not None, "the subject is a scheduler"
-    now = moment_of(probe.start_s)
-    operation, seconds = expressions.interval_of(probe, parts) or ("add", 0)
-    values = {"name": "a", "expression": probe.expression, "zone": probe.zone, "now": now}
-    values |= {"interval": seconds, "due": moment_of(probe.start_s + seconds, probe.zone)}
-    steps.append(Step(f"scheduler = {writer.creation(values)}"))
+    addition = expressions.addition_of(probe, parts)
+    seconds = addition.seconds
+    steps.append(Step(f"scheduler = {writer.creation(addition)}"))
     scheduler = OwnScheduler(parts.shape, timeline)
-    with _last_step(steps, writer.method(operation, values)) as results:
-        parts.code.call(scheduler.bound(operation, **values), time=timeline)
+    with _last_step(steps, writer.call(addition)) as results:
+        scheduler.make(addition)
         results.append(None)  # a new job has no value that two processes share
     job = expressions.job_of(probe, parts.features)
     has_counter = parts.has_timers or parts.shape.has_callbacks
@@ -141,12 +139,12 @@ def _play(
         wanted_s = (now_s if anchor == "now" else due_s) + delay_s
         scheduler.wait(max((wanted_s if seconds else job.reachable(wanted_s)) - now_s, 0))
         job.advance(timeline.time())
-        now = moment_of(timeline.time())
+        tick = Action("run_due", timeline.time())
         if parts.has_timers or not parts.calls["run_due"].takes("now"):
             steps.append(_clock_step(timeline.time()))
         if not parts.has_timers:
-            with _last_step(steps, writer.method("run_due", {"now": now})) as results:
-                results.append(scheduler.run_due(now))
+            with _last_step(steps, writer.call(tick)) as results:
+                results.append(scheduler.make(tick))
         if steps[-1].ending in (None, Ending.RESULT) and has_counter:
             count += len(scheduler.take_runs())
             steps.append(Step("job_a.call_count", Ending.RESULT, count))
@@ -165,10 +163,12 @@ def _claims(parts: OwnParts, data: bytes) -> Iterator[Claim]:
         if not _is_well_formed(data) and expressions.takes_cron(parts):
             return
         declarations += ("validates = true",)
-    demands = ["matches", "survives"]
+    demands = [Demand.MATCHES, Demand.SURVIVES]
     histories = [probe.ticks[:count] for count in range(1, len(probe.ticks) + 1)]
     if parts.scheduler is None:
-        demands[1:1] = ["keeps-zone", "advances"] if probe.zone != "UTC" else ["advances"]
+        demands.insert(1, Demand.ADVANCES)
+        if probe.zone != "UTC":
+            demands.insert(1, Demand.KEEPS_ZONE)
         histories = []
     for ticks in histories or [()]:
         for demand in demands:
@@ -183,7 +183,8 @@ def _smaller(data: bytes) -> Iterator[bytes]:
 def _smaller_claims(claim: Claim) -> Iterator[Claim]:
     for data in _smaller(claim.data):
         declarations = claim.declarations
-        if b"\nzone UTC\n" in data and b"\nonly keeps-zone\n" not in data:
+        probe = decode(data)
+        if probe is not None and probe.zone == "UTC" and probe.only is not Demand.KEEPS_ZONE:
             declarations = tuple(line for line in declarations if line != "zones = true")
         yield Claim(claim.check, data, declarations)
 

@@ -5,38 +5,23 @@ from __future__ import annotations
 import datetime
 from typing import Final
 
+from fuzzfarm.targets.kit.operation_table import requests
 from fuzzfarm.targets.scheduler.interface import ADDING, Run
+from fuzzfarm.targets.scheduler.operations import TABLE, ZONE_NOTE
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.operations import NEW, OPEN, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramError
 from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject, milliseconds
 
-_NAME: Final = {"name": Kind.TEXT}
-_ZONE: Final = "The zone is UTC, unless the feature zones is tried or declared."
 NEXT_TIME: Final = Operation(
     "next_time",
     {"expression": Kind.TEXT, "after_ms": Kind.TIME, "zone": Kind.TEXT},
     "Return the first time after another that matches a five-field cron expression, in "
-    f"milliseconds since 1970, or null if there is none. {_ZONE}",
+    f"milliseconds since 1970, or null if there is none. {ZONE_NOTE}",
     returns_time=True,
 )
-SCHEDULER: Final = (
+_METHODS: Final = (
     Operation("scheduler.new", {}, "Make a scheduler without jobs."),
-    Operation(
-        "scheduler.add",
-        _NAME | {"expression": Kind.TEXT, "zone": Kind.TEXT},
-        f"Add a job with a five-field cron expression. {_ZONE}",
-        has_alternative=True,
-    ),
-    Operation("scheduler.remove", _NAME, "Remove an existing job."),
-    Operation(
-        "scheduler.run_due",
-        {},
-        "Run the jobs that are due. Return a list with each run's name. If your scheduler runs "
-        "them on its own timers, leave this as it is, and use scheduler.runs.",
-        has_alternative=True,
-    ),
-    Operation("scheduler.close", {}, "Stop and release the scheduler."),
     Operation(
         "scheduler.runs",
         {},
@@ -45,20 +30,8 @@ SCHEDULER: Final = (
         is_optional=True,
         is_poll=True,
     ),
-    Operation(
-        "scheduler.add_interval",
-        _NAME | {"interval_ms": Kind.NUMBER},
-        "Add a job that repeats at an interval.",
-        is_optional=True,
-    ),
-    Operation(
-        "scheduler.add_once",
-        _NAME | {"due_ms": Kind.TIME},
-        "Add a job that runs once, at a time in milliseconds since 1970.",
-        is_optional=True,
-    ),
-    Operation("scheduler.pause", _NAME, "Keep a job from running.", is_optional=True),
-    Operation("scheduler.resume", _NAME, "Let a paused job run again.", is_optional=True),
+    *requests("scheduler", TABLE.values()),
+    Operation("scheduler.close", {}, "Stop and release the scheduler."),
     Operation(
         "scheduler.open",
         {"folder": Kind.TEXT},
@@ -66,6 +39,7 @@ SCHEDULER: Final = (
         is_optional=True,
     ),
 )
+SCHEDULER: Final = sorted(_METHODS, key=lambda method: method.is_optional)
 
 
 def next_time(remote: Remote, expression: str, after: float, zone: str = "UTC") -> object:
@@ -117,14 +91,6 @@ class Scheduler(RemoteObject):
         moment = due.replace(tzinfo=due.tzinfo or datetime.UTC)
         return self._call("add_once", name, milliseconds(moment.timestamp()))
 
-    def remove(self, name: str) -> object:
-        """Remove a job."""
-        return self._call("remove", name)
-
-    def run_due(self) -> object:
-        """Return the names of the jobs that have run."""
-        return self._call("run_due")
-
     def runs(self) -> list[Run]:
         """Return the runs that timers have made since the last call."""
         reply = self._call("runs")
@@ -139,14 +105,6 @@ class Scheduler(RemoteObject):
                         "the name and the time of each run"
                     )
         return sorted(found, key=lambda run: run.at_s)
-
-    def pause(self, name: str) -> object:
-        """Pause a job."""
-        return self._call("pause", name)
-
-    def resume(self, name: str) -> object:
-        """Resume a job."""
-        return self._call("resume", name)
 
     def close(self) -> None:
         """Release the scheduler."""

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import calendar
 import datetime
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
-from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     RANGES,
     dialect_of,
@@ -21,6 +21,7 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
 from fuzzfarm.targets.scheduler.interface import Parts
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 _MOST_KNOWN_MATCHES: Final = 50_000
@@ -28,21 +29,18 @@ _ORDINARY: Final = datetime.datetime(2021, 7, 14, 12, 30, tzinfo=datetime.UTC)
 """A time that is far from the end of any unit, where a search may have bugs of its own."""
 
 
-class Verdict(NamedTuple):
-    """The facts about a violation that its explanation needs."""
+class Culprit(NamedTuple):
+    """The field or the kind of term that is wrong by itself, as the facts of a violation."""
 
-    job: str = ""
-    fewest: int = 0
-    most: int | None = 0
-    """The number of that job's runs that the last tick, or else the whole story, may have."""
-    culprit: str = ""
-    """The field or the kind of term that is misread, if one is wrong by itself."""
+    words: str
 
 
 def rejected(summary: str, call: str, rejection: RejectionError) -> Violation:
     """Return the violation for a rejection. The key omits its message, which names the input."""
     kind = type(rejection.error).__name__
-    violation = Violation(f"due: {summary} with {kind}", f"{call}: {rejection.error}")
+    detail = f"{call}: {rejection.error}"
+    owed = Answers(rejection.error)
+    violation = Violation(f"{summary} with {kind}", detail, check="due", owed=owed)
     return rules.ACCEPTS.broken(violation)
 
 
@@ -56,11 +54,15 @@ def blamed(parts: Parts, expression: str, violation: Violation) -> Violation:
     if found is None:
         return violation
     culprit, evidence = found
-    facts = violation.facts
-    verdict = facts if isinstance(facts, Verdict) else Verdict()
-    summary = f"due: {culprit} selects the wrong times"
-    renamed = Violation(summary, evidence.text, facts=verdict._replace(culprit=culprit))
-    renamed.args = (f"{renamed}\n{str(violation).removeprefix('due: ')}",)
+    renamed = Violation(
+        f"{culprit} selects the wrong times",
+        evidence.text,
+        check="due",
+        owed=violation.owed,
+        facts=Culprit(culprit),
+    )
+    _, _, values = str(violation).partition(violation.summary)
+    renamed.args = (f"{renamed}\n{violation.symptom}{values}",)
     return renamed
 
 
@@ -139,12 +141,12 @@ def _is_due(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
 
 def _ask_new_instance(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
     at_s = moment.timestamp()
-    with timeline_of(parts, at_s - 30) as timeline:
+    with parts.timeline(at_s - 30) as timeline:
         if parts.next_time is not None:
             return parts.next_time(timeline)(expression, moment_of(at_s - 30)) == moment
         assert parts.scheduler is not None
-        scheduler: Any = parts.scheduler(timeline)
-        scheduler.add("a", expression, moment_of(timeline.time()), "UTC")
+        scheduler = parts.scheduler(timeline)
+        scheduler.make(Action("add", timeline.time(), "a", expression))
         if parts.has_timers:
             scheduler.wait(30)
             scheduler.wait(59)
@@ -152,5 +154,5 @@ def _ask_new_instance(parts: Parts, expression: str, moment: datetime.datetime) 
         runs = []
         for seconds in (0, 30, 1):  # the first tick takes any run for the minute before
             timeline.wait(seconds)
-            runs.append(scheduler.run_due(moment_of(timeline.time())) or scheduler.take_runs())
+            runs.append(scheduler.make(Action("run_due", timeline.time())) or scheduler.take_runs())
         return any(runs[1:])

@@ -101,13 +101,13 @@ class IntervalJob(Job):
 
     def take_run(self, at_s: float) -> bool:
         """Record a run by a timer. Return False if no run is due."""
-        reached = [
-            due_s
-            for due_s in self._dues
-            if due_s <= at_s + EARLY_S and not self.has_lapsed(due_s, at_s)
-        ]
+        lapsed = {due_s for due_s in self._dues if self.has_lapsed(due_s, at_s)}
+        reached = [due_s for due_s in self._dues - lapsed if due_s <= at_s + EARLY_S]
         if not reached:
+            if lapsed:
+                self.dropped = self._allowance(max(lapsed), at_s)
             return False
+        self._taken.append(self._allowance(max(reached), at_s))
         later = {due_s + self._interval_s for due_s in reached}
         later |= {self._following(due_s, at_s + EARLY_S) for due_s in reached}
         self._replace(later | self._counted_from(at_s))

@@ -3,37 +3,55 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 import math
 from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.scheduler.checks import rules
-from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict
-from fuzzfarm.targets.scheduler.checks.due.model import InvalidJob, Job
+from fuzzfarm.targets.scheduler.checks.due.model import EARLY_S, CronJob, InvalidJob, Job
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Run
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import Rule, depends_on
 
 _MARGIN_S: Final = 0.5
 """A script counts the runs this much later, because it would race with a timer of the same time."""
 
 
+@dataclasses.dataclass(frozen=True)
+class OwedRuns(Owed):
+    """The number of a job's runs at the last tick, or else from `since_s` until `look_s`."""
+
+    job: str
+    fewest: int
+    most: int | None
+    look_s: float | None = None
+    since_s: float | None = None
+    """The time before which a correct scheduler may have other runs than this one, if any."""
+
+    def answer(self) -> str:
+        """Return the bounds in words."""
+        if self.most is None or 0 < self.fewest < self.most:
+            words = "a run" if self.fewest == 1 else f"at least {self.fewest} runs"
+        else:
+            words = {0: "no run", 1: "one run"}.get(self.most, f"{self.most} runs")
+            if self.fewest < self.most:
+                words = f"at most {words}"
+        if self.since_s is not None:
+            return f"{words} of {self.job!r} since {text_of(self.since_s)}"
+        return f"{words} of {self.job!r}{'' if self.look_s is None else ' by then'}"
+
+
 class WrongRunsError(Exception):
-    """A job has run too often or too rarely.
+    """A job has run too often or too rarely. The violation has `OwedRuns`."""
 
-    With `look_s`, the violation's bounds are for all runs of the job up to that time. Otherwise
-    they are for those of the last tick.
-    """
-
-    def __init__(
-        self, rule: Rule, violation: Violation, job: Job | None, look_s: float | None = None
-    ) -> None:
+    def __init__(self, rule: Rule, violation: Violation, job: Job | None) -> None:
         super().__init__(violation)
         self.rule = rule
         self.violation = violation
         self.job = job
-        self.look_s = look_s
 
 
 class Judge:
@@ -46,6 +64,9 @@ class Judge:
         self.ignored = ""
         """The job whose next batch of runs gets no verdict."""
         self._totals: collections.Counter[str] = collections.Counter()
+        self._last_run_s: dict[str, float] = {}
+        self._now_s = math.inf
+        """The time up to which all runs are judged."""
 
     def remove(self, name: str) -> None:
         """Record that a job is removed."""
@@ -53,6 +74,7 @@ class Judge:
 
     def advance(self, now_s: float) -> None:
         """Move all jobs to a later time."""
+        self._now_s = now_s
         for job in self.jobs.values():
             job.advance(now_s)
 
@@ -60,7 +82,7 @@ class Judge:
         """Judge the runs of a tick, which has returned their names or called their callbacks."""
         runs = collections.Counter(run.name for run in called) or collections.Counter(named)
         for name in runs:
-            self._require_active(name)
+            self._require_active(OwedRuns(name, 0, 0))
         for run in called:
             if run.behavior is Behavior.FAILS:
                 self.jobs[run.name].fail()
@@ -73,7 +95,7 @@ class Judge:
             rule.count()
             fewest, most = job.bounds()
             if not fewest <= runs[name] <= most:
-                violation = _wrong_count(name, job, runs[name], Verdict(name, fewest, most))
+                violation = _wrong_count(job, runs[name], OwedRuns(name, fewest, most))
                 raise WrongRunsError(rule, violation, job)
             if is_complete or runs[name]:  # otherwise the scheduler may not have looked at the job
                 job.settle(runs[name])
@@ -90,6 +112,7 @@ class Judge:
             if run.name != ignored:
                 self._judge(run)
             self._totals[run.name] += 1
+            self._last_run_s[run.name] = run.at_s
         if self._has_timers:
             for name in self.jobs:
                 self._require_punctual(name, now_s)
@@ -98,21 +121,45 @@ class Judge:
     def _judge(self, run: Run) -> None:
         name = run.name
         at_s = run.at_s
-        self._require_active(name, look_s=at_s + _MARGIN_S)
+        # A late run may be one that a fix makes before the job is removed or paused.
+        if self._last_run_s.get(name, -math.inf) <= self._now_s < at_s:
+            self._require_active(OwedRuns(name, 0, 0, at_s + _MARGIN_S, self._now_s))
+        else:
+            self._require_active(OwedRuns(name, 0, self._totals[name], at_s + _MARGIN_S))
         job = self.jobs[name]
         if self._has_timers:
             self._require_punctual(name, at_s)
         job.advance(at_s)
         if job.is_judged and not self._takes(job, at_s):
-            next_s = job.next_due(at_s) or math.inf
-            look_s = min(at_s + _MARGIN_S, (at_s + next_s) / 2)
-            verdict = Verdict(name, 0, self._totals[name])
-            violation = _extra(name, job, verdict, "no run", f"a run at {text_of(at_s)}")
-            raise WrongRunsError(_rule_of(job), violation, job, look_s)
+            raise self._unexpected(name, job, at_s)
         if run.behavior is Behavior.FAILS:
             job.fail()
         elif run.behavior is Behavior.REMOVES_ITSELF:
             self.remove(name)
+
+    def _unexpected(self, name: str, job: Job, at_s: float) -> WrongRunsError:
+        """Return the error for a run that no due time allows, or no longer does."""
+        next_s = job.next_due(at_s) or math.inf
+        look_s = min(at_s + _MARGIN_S, (at_s + next_s) / 2)
+        owed = OwedRuns(name, 0, self._totals[name], look_s)
+        dropped = job.dropped
+        if dropped is not None:  # a fix may make that run in time, which adds to the total
+            times_s = job.last_runs(at_s)
+            owed = OwedRuns(name, 0, len(times_s), look_s, min(times_s, default=at_s) - EARLY_S)
+        actual = f"a run at {text_of(at_s)}"
+        extra = _extra(job, owed, "no run", actual)
+        if dropped is None or dropped.used_s < at_s or at_s - dropped.deadline_s >= next_s - at_s:
+            return WrongRunsError(_rule_of(job), extra, job)
+        late = Violation(
+            f"{job.kind} runs too late",
+            f"{name!r} could run from {text_of(dropped.due_s)}",
+            check="due",
+            key=extra.oracle,
+            expected=f"a run within {job.features.grace:g} s, or none",
+            actual=actual,
+            owed=owed,
+        )
+        return WrongRunsError(rules.TIMERS, late, job)
 
     def _takes(self, job: Job, at_s: float) -> bool:
         if self._has_timers:
@@ -123,7 +170,8 @@ class Judge:
         job.settle(1)
         return True
 
-    def _require_active(self, name: str, look_s: float | None = None) -> None:
+    def _require_active(self, owed: OwedRuns) -> None:
+        name = owed.job
         rules.INACTIVE.count()
         if name in self.jobs and not self.jobs[name].is_paused:
             return
@@ -133,9 +181,8 @@ class Judge:
             kind = "a removed"
         else:
             kind = "an unknown"
-        verdict = Verdict(name, 0, 0 if look_s is None else self._totals[name])
-        violation = Violation(f"due: {kind} job runs", repr(name), facts=verdict)
-        raise WrongRunsError(rules.INACTIVE, violation, None, look_s)
+        violation = Violation(f"{kind} job runs", repr(name), check="due", owed=owed)
+        raise WrongRunsError(rules.INACTIVE, violation, None)
 
     def _require_punctual(self, name: str, now_s: float) -> None:
         job = self.jobs[name]
@@ -147,15 +194,19 @@ class Judge:
         if due_s is None:
             return
         grace_s = job.features.grace
+        look_s = max(due_s, job.excused_s) + grace_s + _MARGIN_S
+        owed = OwedRuns(name, self._totals[name] + 1, None, look_s)
+        if isinstance(job, CronJob) and self._totals[name]:  # a fix may drop the optional runs
+            owed = OwedRuns(name, 1, None, look_s, due_s - EARLY_S)
         violation = Violation(
-            f"due: {job.kind} that is due does not run",
+            f"{job.kind} that is due does not run",
             f"{name!r} was due at {text_of(due_s)}",
             expected=f"a run within {grace_s:g} s",
             actual="no run",
-            facts=Verdict(name, self._totals[name] + 1, None),
+            check="due",
+            owed=owed,
         )
-        look_s = max(due_s, job.excused_s) + grace_s + _MARGIN_S
-        raise WrongRunsError(rules.TIMERS, violation, job, look_s)
+        raise WrongRunsError(rules.TIMERS, violation, job)
 
 
 def _hold_up(job: Job) -> None:
@@ -172,34 +223,36 @@ def _rule_of(job: Job, *, is_late: bool = False) -> Rule:
     return rules.LATE_TICKS if is_late else rules.RUNS
 
 
-def _wrong_count(name: str, job: Job, runs: int, verdict: Verdict) -> Violation:
-    if runs >= verdict.fewest:
-        expected = f"at most {_runs(verdict.most)}" if verdict.most else _runs(0)
-        return _extra(name, job, verdict, expected, _runs(runs))
+def _wrong_count(job: Job, runs: int, owed: OwedRuns) -> Violation:
+    if runs >= owed.fewest:
+        expected = f"at most {_runs(owed.most)}" if owed.most else _runs(0)
+        return _extra(job, owed, expected, _runs(runs))
     due_s = job.missed_due()
     fact = "has missed runs left"
     if due_s is not None:
         fact = f"was due at {text_of(due_s)}"
     return Violation(
-        f"due: {job.kind} that is due does not run",
-        f"{name!r} {fact}{_policy(job)}",
+        f"{job.kind} that is due does not run",
+        f"{owed.job!r} {fact}{_policy(job)}",
         expected="a run",
         actual=_runs(runs),
-        facts=verdict,
+        check="due",
+        owed=owed,
     )
 
 
-def _extra(name: str, job: Job, verdict: Verdict, expected: str, actual: str) -> Violation:
+def _extra(job: Job, owed: OwedRuns, expected: str, actual: str) -> Violation:
     next_s = job.next_due(job.until_s)
     fact = "has no due time left"
     if next_s is not None:
         fact = f"is next due at {text_of(next_s)}"
     return Violation(
-        f"due: {job.kind} runs although no run is due",
-        f"{name!r} {fact}{_policy(job)}",
+        f"{job.kind} runs although no run is due",
+        f"{owed.job!r} {fact}{_policy(job)}",
         expected=expected,
         actual=actual,
-        facts=verdict,
+        check="due",
+        owed=owed,
     )
 
 

@@ -30,6 +30,14 @@ class Slot(NamedTuple):
     is_required: bool = True
 
 
+class Allowance(NamedTuple):
+    """A run that a timer may make until a deadline, which a run at `used_s` has met or missed."""
+
+    due_s: float
+    deadline_s: float
+    used_s: float
+
+
 def slots(expression: str, zone: str, features: Features, after_s: float) -> Iterator[Slot]:
     """Yield the slots after a time in order. Those that a clock change affects are optional."""
     return _slots(schedule_of(expression, features), zone, after_s)
@@ -76,6 +84,9 @@ class Job(abc.ABC):
         self.is_judged = True
         self.is_present = True
         """Whether the scheduler surely has the job."""
+        self.dropped: Allowance | None = None
+        """The last run that a timer was allowed to make, and has not made in time."""
+        self._taken: list[Allowance] = []
 
     @property
     def has_future(self) -> bool:
@@ -87,8 +98,27 @@ class Job(abc.ABC):
         self.is_judged = self.is_present = False
 
     def has_lapsed(self, due_s: float, now_s: float) -> bool:
-        """Return whether it is too late for a timer. Only whole seconds of delay count."""
-        return now_s - max(due_s, self.excused_s) >= self.features.grace + 1 - EARLY_S
+        """Return whether it is too late for a timer."""
+        return now_s >= self._deadline(due_s)
+
+    def _deadline(self, due_s: float) -> float:
+        """Return the time from which a timer is late. Only whole seconds of delay count."""
+        return max(due_s, self.excused_s) + self.features.grace + 1 - EARLY_S
+
+    def _allowance(self, due_s: float, used_s: float) -> Allowance:
+        return Allowance(due_s, self._deadline(due_s), used_s)
+
+    def last_runs(self, at_s: float) -> list[float]:
+        """Return the times of the latest runs that a correct timer could have delayed together.
+
+        A correct scheduler makes no more runs than these from the first of them until `at_s`.
+        """
+        times_s: list[float] = []
+        for taken in reversed(self._taken):
+            if taken.deadline_s <= min(times_s, default=at_s):
+                break
+            times_s.append(taken.used_s)
+        return times_s
 
     @property
     @abc.abstractmethod
@@ -237,11 +267,17 @@ class _SlotJob(Job):
 
     def take_run(self, at_s: float) -> bool:
         self._collect(at_s + EARLY_S)
-        self.pending = [slot for slot in self.pending if not self.has_lapsed(slot.at_s, at_s)]
-        if self.has_lapsed(self.excused_s, at_s):
+        lapsed_s = [slot.at_s for slot in self.pending if self.has_lapsed(slot.at_s, at_s)]
+        self.pending = [slot for slot in self.pending if slot.at_s not in lapsed_s]
+        if self.spare and self.has_lapsed(self.excused_s, at_s):
+            lapsed_s.append(self.excused_s)
             self.spare = 0
+        if lapsed_s:
+            self.dropped = self._allowance(max(lapsed_s), at_s)
         if not self.pending and not self.spare:
             return False
+        due_s = self.pending[0].at_s if self.pending else self.excused_s
+        self._taken.append(self._allowance(due_s, at_s))
         if self.missed_due() is None:
             self.excused_s = at_s  # it may still be catching up
         # One run is enough for all due times so far, but each of them allows one.

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from fuzzfarm.targets.kit.operations import Log
-from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.kit.operations import StepLog
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
@@ -21,11 +22,25 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, te
 from fuzzfarm.targets.scheduler.interface import Parts, Question
 from fuzzfarm.targets.toolkit import revisions, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Holds, Owed
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.rules import depends_on
 
 FAR: Final = datetime.timedelta(days=3650)
 """A time that is further away, or in the past, may be the code's way to return "never"."""
+_NEVER: Final = Holds("not answer", may_reject=True, wording="a rejection, or None")
+
+
+@dataclasses.dataclass(frozen=True)
+class OwedTime(Owed):
+    """One of the times that are `right`. If there are too many to list, any but `actual`."""
+
+    right: Sequence[datetime.datetime]
+    actual: datetime.datetime | None = None
+
+    def answer(self) -> str:
+        """Return the times."""
+        return " or ".join(text_of(moment.timestamp(), str(moment.tzinfo)) for moment in self.right)
 
 
 class ValidNextTimes(RuleBasedStateMachine):
@@ -36,10 +51,10 @@ class ValidNextTimes(RuleBasedStateMachine):
 
     parts: Parts
 
-    def __init__(self, parts: Parts | None = None, log: Log | None = None) -> None:
+    def __init__(self, parts: Parts | None = None, log: StepLog[Action] | None = None) -> None:
         super().__init__()
         self.parts = parts or self.parts
-        self.log = log or Log()
+        self.log = log or StepLog()
         self.expression = "* * * * *"
         self.zone = "UTC"
         self.answer_s = 0.0
@@ -66,7 +81,7 @@ class ValidNextTimes(RuleBasedStateMachine):
             when += f" in {self.zone}"
         portable_expressions.note_features(self.expression, self.zone)
         rules.NEXT_TIME.count()
-        self.log.add("next_time", after_s, self.expression, self.zone)
+        self.log.append(Action("next_time", after_s, expression=self.expression, zone=self.zone))
         call = f"{name}({self.expression!r})"
         outcome = ""
         try:
@@ -75,11 +90,14 @@ class ValidNextTimes(RuleBasedStateMachine):
             outcome = f" returns {actual}"
         except RejectionError as rejection:
             raise rejected("a valid expression is rejected", call, rejection) from rejection
+        except Violation as no_time:
+            no_time.owed = self._owed(after)
+            raise
         finally:
             stories.add(when, call + outcome)
         if answer is None or not self.is_right(after, answer):
             expected = next(slots(self.expression, self.zone, self.parts.features, after_s))
-            summary = "due: the next time is wrong"
+            summary = "the next time is wrong"
             if self.needs_zone(after, self.is_right):
                 summary += ", but not in UTC"
             violation = Violation(
@@ -87,15 +105,25 @@ class ValidNextTimes(RuleBasedStateMachine):
                 repr(self.expression),
                 expected=text_of(expected.at_s, self.zone),
                 actual=actual,
+                check="due",
+                owed=self._owed(after),
             )
             raise rules.NEXT_TIME.broken(blamed(self.parts, self.expression, violation))
         self.answer_s = answer.timestamp()
 
+    def _owed(self, after: datetime.datetime) -> OwedTime:
+        """Return the next match, and the others that a clock change makes acceptable."""
+        times = []
+        for slot in slots(self.expression, self.zone, self.parts.features, after.timestamp()):
+            times.append(moment_of(slot.at_s, self.zone))
+            if slot.is_required:
+                break
+        return OwedTime([moment for moment in times if self.is_right(after, moment)])
+
     def answer(self, after: datetime.datetime, expression: str = "") -> datetime.datetime | None:
         """Return the subject's answer, which it gives while the clock shows `after`."""
         assert self.parts.next_time is not None
-        is_asynchronous = self.parts.is_asynchronous
-        with Timeline(begin_s=after.timestamp(), is_asynchronous=is_asynchronous) as timeline:
+        with self.parts.timeline(after.timestamp()) as timeline:
             return self.parts.next_time(timeline)(expression or self.expression, after)
 
     def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
@@ -147,7 +175,7 @@ class NextTimes(ValidNextTimes):
         if self.parts.features.validates:
             depends_on("validates")
         rules.IMPOSSIBLE.count()
-        self.log.add("next_invalid", after_s, expression, self.zone)
+        self.log.append(Action("next_time", after_s, expression=expression, is_valid=False))
         stories.add(text_of(after_s), f"{self.parts.names['next_time']}({expression!r})")
         after = moment_of(after_s)
         rejections: tuple[type[Exception], ...] = (RejectionError, Violation)
@@ -160,9 +188,11 @@ class NextTimes(ValidNextTimes):
             return
         if invalid_expressions.is_impossible(expression):
             violation = Violation(
-                "due: an impossible expression has a next time",
+                "an impossible expression has a next time",
                 repr(expression),
-                expected="a rejection, or None",
+                expected=_NEVER.words,
                 actual=text_of(answer.timestamp()),
+                check="due",
+                owed=_NEVER,
             )
             raise rules.IMPOSSIBLE.broken(violation)

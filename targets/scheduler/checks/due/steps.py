@@ -5,15 +5,15 @@ from __future__ import annotations
 import collections
 import contextlib
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.kit.operations import Log, Operation
+from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
-from fuzzfarm.targets.scheduler.checks.due.failing_jobs import is_job_error
 from fuzzfarm.targets.scheduler.checks.due.intervals import IntervalJob
-from fuzzfarm.targets.scheduler.checks.due.judging import Judge, WrongRunsError
+from fuzzfarm.targets.scheduler.checks.due.judging import Judge, OwedRuns, WrongRunsError
 from fuzzfarm.targets.scheduler.checks.due.model import (
     MOST_MISSED,
     CronJob,
@@ -21,10 +21,10 @@ from fuzzfarm.targets.scheduler.checks.due.model import (
     Job,
     OneOffJob,
 )
-from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
 from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
-from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
-from fuzzfarm.targets.scheduler.interface import Behavior, Parts
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
+from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Parts, is_job_error
+from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -34,6 +34,8 @@ When = tuple[str, float]
 """The time of a step: the seconds after `now`, or after the next due time of the named job."""
 
 NAMES: Final = ("a", "b", "c", "d", "e")
+_ORDINARY_S: Final = range(60, 3601, 60)
+"""The intervals and delays that every scheduler must take. It may limit the others."""
 _MOST_SHOWN: Final = 3
 """The number of runs in one wait that a story shows."""
 
@@ -44,14 +46,17 @@ def among(name: str, names: list[str]) -> str:
 
 
 class Steps:
-    """The steps of a machine or of a probe. Each acts on both the subject and the model."""
+    """The steps of a machine or of a probe. Each acts on both the subject and the model.
+
+    A stored test case has a digest of the names that its rules use, so keep those of the methods.
+    """
 
     parts: Parts
 
-    def __init__(self, parts: Parts | None = None, log: Log | None = None) -> None:
+    def __init__(self, parts: Parts | None = None, log: StepLog[Action] | None = None) -> None:
         super().__init__()
         self.parts = parts or self.parts
-        self.log = log or Log()
+        self.log = log or StepLog()
         self.judge = Judge(self.parts.has_timers)
         self.jobs = self.judge.jobs
         self.cleanup = contextlib.ExitStack()
@@ -66,12 +71,7 @@ class Steps:
         """Close the scheduler, and give the real clock back."""
         with self.cleanup:
             if self.scheduler is not None and sys.exception() is None:
-                self.close()
-
-    def close(self) -> None:
-        """Close the scheduler, unless it is closed."""
-        self.log.add("close", self.timeline.time())
-        self.scheduler.close()
+                self.make(Action("close"))
 
     @property
     def present(self) -> list[str]:
@@ -81,17 +81,91 @@ class Steps:
     def create(self, begin_s: float) -> None:
         """Create the scheduler at this time."""
         assert self.parts.scheduler is not None
-        timeline = timeline_of(self.parts, begin_s, has_failures=True)
-        self.timeline = self.cleanup.enter_context(timeline)
-        self.log.add("create", begin_s)
+        self.timeline = self.cleanup.enter_context(self.parts.timeline(begin_s, has_failures=True))
+        self.log.append(Action("create", begin_s))
         self.scheduler = self.parts.scheduler(self.timeline)
 
     def wait(self, when: When) -> None:
         """Advance the clock."""
         anchor, delay_s = when
-        self.log.add("wait", anchor, delay_s)
-        now_s = self.timeline.time()
-        wanted_s = max(self._time_of(anchor, now_s) + delay_s, now_s)
+        self.make(Action("wait", anchor=anchor, seconds=delay_s))
+
+    def add_job(self, name: str, expression: str, zone: str) -> None:
+        """Add a cron job."""
+        self.make(Action("add", job=name, expression=expression, zone=zone))
+
+    def add_interval(self, name: str, interval_s: int) -> None:
+        """Add a job with an interval."""
+        self.make(Action("add_interval", job=name, seconds=interval_s))
+
+    def add_once(self, name: str, delay_s: int, zone: str) -> None:
+        """Add a job that is due some whole seconds from now."""
+        self.make(Action("add_once", job=name, seconds=delay_s, zone=zone))
+
+    def add_invalid(self, name: str, expression: str) -> None:
+        """Add a job whose expression the scheduler may reject, now or later."""
+        self.make(Action("add", job=name, expression=expression, is_valid=False))
+
+    def remove_job(self, name: str) -> None:
+        """Remove a job."""
+        self.make(Action("remove", job=name))
+
+    def toggle_job(self, name: str) -> None:
+        """Pause or resume a job."""
+        self.make(Action("resume" if self.jobs[name].is_paused else "pause", job=name))
+
+    def set_behavior(self, name: str, behavior: Behavior) -> None:
+        """Let the callback of a job fail from now on, or remove its job at the next run."""
+        self.make(Action("behave", job=name, behavior=behavior))
+
+    def restart_now(self) -> None:
+        """Call `restart`."""
+        self.make(Action("restart"))
+
+    def reopen_now(self, is_closed: bool) -> None:
+        """Replace the scheduler with a new one on its files, with or without closing it."""
+        self.make(Action("reopen", is_closed=is_closed))
+
+    def run_due(self) -> None:
+        """Tick, if the scheduler has a method for that."""
+        if "run_due" in self.parts.names:
+            self.make(Action("run_due"))
+
+    def allows(self, step: Action) -> bool:
+        """Return whether a step of another story is valid now."""
+        if step.name in ADDING:
+            return step.job not in self.jobs
+        if step.job and step.job not in self.present:
+            return False
+        if step.name in ("pause", "resume"):
+            return self.jobs[step.job].is_paused == (step.name == "resume")
+        return step.name not in ("look", "create")
+
+    def make(self, step: Action, job: Job | None = None) -> None:
+        """Make a step at the current time. `job` replaces the usual model of a new cron job."""
+        step = step._replace(at_s=self.timeline.time(), ticks=1)
+        self.log.append(step)
+        match step.name:
+            case "wait":
+                self._wait(step)
+            case "run_due":
+                self._tick(step)
+            case "reopen":
+                self._reopen(step)
+            case "close":
+                self.scheduler.make(step)
+            case "behave":
+                event = f"from now on, {step.job!r} {step.behavior} when it runs"
+                stories.add(text_of(step.at_s), event)
+                self.scheduler.make(step)
+            case name if name in ADDING:
+                self._add_job(step, job)
+            case _:
+                self._change(step)
+
+    def _wait(self, step: Action) -> None:
+        now_s = step.at_s
+        wanted_s = max(self._time_of(step.anchor, now_s) + step.seconds, now_s)
         if not now_s < wanted_s < portable_expressions.END_S:
             return
         for job in self.jobs.values():
@@ -107,153 +181,94 @@ class Steps:
             return now_s
         return known[among(anchor, names)].next_due(now_s) or now_s
 
-    def add_job(self, name: str, expression: str, zone: str, job: Job | None = None) -> None:
-        """Add a cron job. `job` replaces the usual model."""
-        now_s = self.timeline.time()
-        portable_expressions.note_features(expression, zone)
-        self.log.add("add", now_s, name, expression, zone)
-        words: tuple[str, ...] = (name, expression)
-        if zone != "UTC":
-            words += (zone,)
-        self._call("add", words, name, expression, moment_of(now_s), zone)
-        self.jobs[name] = job or CronJob(expression, zone, self.parts.features, now_s)
-        self._observe()
-
-    def add_interval(self, name: str, interval_s: int) -> None:
-        """Add a job with an interval."""
-        now_s = self.timeline.time()
-        self.log.add("add_interval", now_s, name, interval_s)
-        try:
-            words = (name, interval_s)
-            self._call("add_interval", words, *words, is_valid=is_ordinary(interval_s))
-        except RejectionError:
-            stories.add(text_of(now_s), "that is rejected")
+    def _add_job(self, step: Action, job: Job | None) -> None:
+        rejections: tuple[type[Exception], ...] = ()
+        if not step.is_valid:
+            rejections = (RejectionError, *(self.parts.rejections or ()))
+            if self.parts.features.validates:
+                depends_on("validates")
+        elif step.name == "add":
+            portable_expressions.note_features(step.expression, step.zone)
         else:
-            waits = self.parts.waits_one_interval
-            self.jobs[name] = IntervalJob(interval_s, self.parts.features, now_s, waits=waits)
-        self._observe()
-
-    def add_once(self, name: str, delay_s: int, zone: str) -> None:
-        """Add a job that is due some whole seconds from now."""
-        now_s = self.timeline.time()
-        due_s = due_time(now_s, delay_s)
-        if zone != "UTC":
-            depends_on("zones")
-        self.log.add("add_once", now_s, name, delay_s, zone)
+            if step.seconds not in _ORDINARY_S:
+                rejections = (RejectionError,)
+            if step.zone != "UTC":
+                depends_on("zones")
         try:
-            words = (name, text_of(due_s, zone))
-            self._call(
-                "add_once", words, name, moment_of(due_s, zone), is_valid=is_ordinary(delay_s)
-            )
-        except RejectionError:
-            stories.add(text_of(now_s), "that is rejected")
-        else:
-            self.jobs[name] = OneOffJob(due_s, self.parts.features, now_s)
-        self._observe()
-
-    def add_invalid(
-        self, name: str, expression: str, zone: str = "UTC", job: Job | None = None
-    ) -> None:
-        """Add a job whose expression the scheduler may reject, now or later."""
-        now_s = self.timeline.time()
-        rejections: tuple[type[Exception], ...] = (RejectionError, *(self.parts.rejections or ()))
-        if self.parts.features.validates:
-            depends_on("validates")
-        self.log.add("add_invalid", now_s, name, expression, zone)
-        try:
-            now = moment_of(now_s)
-            self._call("add", (name, expression), name, expression, now, zone, is_valid=False)
+            self._call(step, may_reject=bool(rejections))
         except rejections:
-            stories.add(text_of(now_s), "that is rejected")
+            stories.add(text_of(step.at_s), "that is rejected")
         else:
-            is_impossible = invalid_expressions.is_impossible(expression)
-            self.jobs[name] = job or InvalidJob(
-                self.parts.features, now_s, is_impossible=is_impossible
-            )
-            self._rejections = rejections
+            self.jobs[step.job] = job or self._model_of(step)
+            if not step.is_valid:
+                self._rejections = rejections
         self._observe()
 
-    def remove_job(self, name: str) -> None:
-        """Remove a job."""
-        self._change("remove", name)
-        self.judge.remove(name)
+    def _model_of(self, step: Action) -> Job:
+        features = self.parts.features
+        if step.name == "add_interval":
+            waits = self.parts.waits_one_interval
+            return IntervalJob(int(step.seconds), features, step.at_s, waits=waits)
+        if step.name == "add_once":
+            return OneOffJob(step.due_s, features, step.at_s)
+        if step.is_valid:
+            return CronJob(step.expression, step.zone, features, step.at_s)
+        is_impossible = invalid_expressions.is_impossible(step.expression)
+        return InvalidJob(features, step.at_s, is_impossible=is_impossible)
+
+    def _change(self, step: Action) -> None:
+        """Make a call that adds no job, and apply its effect to the model."""
+        self._call(step)
+        if self.timeline.time() > step.at_s:  # the call has waited for a thread, which may have run
+            self.judge.ignored = step.job
+        match step.name:
+            case "remove":
+                self.judge.remove(step.job)
+            case "pause" | "resume":  # runs that fall into a pause may be dropped or made up
+                job = self.jobs[step.job]
+                job.advance(self.timeline.time())
+                job.is_paused = step.name == "pause"
+                job.excuse()
+                if self.parts.has_timers and isinstance(job, CronJob) and not job.is_paused:
+                    job.rearm()
+            case "restart":
+                for job in self.jobs.values():
+                    if self.parts.has_timers:  # new timers may go by the current minute
+                        job.reopen(is_closed=True)
+                    else:
+                        job.restart()
         self._observe()
 
-    def toggle_job(self, name: str) -> None:
-        """Pause or resume a job. Runs that fall into a pause may be dropped or made up."""
-        job = self.jobs[name]
-        if job.is_paused:
-            self._change("resume", name, moment_of(self.timeline.time()))
-        else:
-            self._change("pause", name)
-        job.advance(self.timeline.time())
-        job.is_paused = not job.is_paused
-        job.excuse()
-        if self.parts.has_timers and isinstance(job, CronJob) and not job.is_paused:
-            job.rearm()
-        self._observe()
-
-    def _change(self, operation: str, name: str, *more: object) -> None:
-        began_s = self.timeline.time()
-        self.log.add(operation, began_s, name)
-        self._call(operation, (name,), name, *more)
-        if self.timeline.time() > began_s:  # the call has waited for a thread, which may have run
-            self.judge.ignored = name
-
-    def set_behavior(self, name: str, behavior: Behavior) -> None:
-        """Let the callback of a job fail from now on, or remove its job at the next run."""
-        self.log.add("behave", self.timeline.time(), name, behavior)
-        stories.add(text_of(self.timeline.time()), f"from now on, {name!r} {behavior} when it runs")
-        self.scheduler.set_behavior(name, behavior)
-
-    def restart_now(self) -> None:
-        """Call `restart`. Pending runs must survive if the scheduler makes up for missed ones."""
-        now_s = self.timeline.time()
-        self.log.add("restart", now_s)
-        self._call("restart", (), moment_of(now_s))
-        for job in self.jobs.values():
-            if self.parts.has_timers:  # new timers may go by the current minute
-                job.reopen(is_closed=True)
-            else:
-                job.restart()
-        self._observe()
-
-    def reopen_now(self, is_closed: bool) -> None:
-        """Replace the scheduler with a new one on its files, with or without closing it."""
-        began_s = self.timeline.time()
+    def _reopen(self, step: Action) -> None:
         depends_on("persistent")
-        self.log.add("reopen", began_s, is_closed)
-        stories.add(text_of(began_s), "reopen" if is_closed else "reopen without closing")
-        self.scheduler.reopen(is_closed=is_closed)
-        if self.timeline.time() > began_s:  # closing has waited for a thread
+        stories.add(text_of(step.at_s), "reopen" if step.is_closed else "reopen without closing")
+        self.scheduler.make(step)
+        if self.timeline.time() > step.at_s:  # closing has waited for a thread
             self.judge.advance(self.timeline.time())
             for job in self.jobs.values():
                 job.excuse()
             self._observe()
         for job in self.jobs.values():
-            job.reopen(is_closed=is_closed)
+            job.reopen(is_closed=step.is_closed)
         self._observe()
 
-    def run_due(self) -> None:
+    def _tick(self, step: Action) -> None:
         """Tick, and compare the runs with the model. A tick that a job has ended is repeated."""
-        if "run_due" not in self.parts.names:
-            return
-        now_s = self.timeline.time()
-        self.log.add("run_due", now_s)
+        now_s = step.at_s
         runs: collections.Counter[str] = collections.Counter()
         is_complete = False
         repeats = 0
         while not is_complete and repeats <= self._backlog + len(NAMES):
             try:
-                runs.update(self._call("run_due", (), moment_of(now_s)))
+                runs.update(self._call(step, may_reject=bool(self._rejections)))
                 is_complete = True
             except Exception as error:  # all that the model does not expect are raised again
-                if not self._is_expected(error):
+                if not (is_job_error(error) or isinstance(error, self._rejections)):
                     raise
                 repeats += 1
         if repeats and self.log.is_kept:
             ticks = repeats + 1 if is_complete else len(NAMES)
-            self.log.operations[-1] = Operation("run_due", (now_s, ticks))
+            self.log.operations[-1] = step._replace(ticks=ticks)
         if self.parts.has_timers:
             self._observe()
             return
@@ -269,24 +284,18 @@ class Steps:
         with self._judging():
             self.judge.tick(runs, called, is_complete=is_complete)
 
-    def _is_expected(self, error: Exception) -> bool:
-        return is_job_error(error) or isinstance(error, self._rejections)
-
-    def _call(
-        self, operation: str, words: tuple[object, ...], *arguments: object, is_valid: bool = True
-    ) -> Any:
+    def _call(self, step: Action, *, may_reject: bool = False) -> list[str]:
         """Call the scheduler, and add the call to the story."""
         when = text_of(self.timeline.time())
-        line = f"{self.parts.names[operation]}({', '.join(map(repr, words))})"
-        method: Callable[..., Any] = getattr(self.scheduler, operation)
+        line = f"{self.parts.names[step.name]}({', '.join(map(repr, _words_of(step)))})"
         try:
-            result = method(*arguments)
-            if operation == "run_due" and not self.scheduler.has_called:
+            result: list[str] = self.scheduler.make(step)
+            if step.name == "run_due" and not self.scheduler.has_called:
                 line += f" runs {shown(result) if result else 'nothing'}"
         except RejectionError as rejection:
-            if not is_valid or (operation == "run_due" and self._is_expected(rejection)):
+            if may_reject:
                 raise
-            raise rejected(f"{operation} rejects a valid call", line, rejection) from rejection
+            raise rejected(f"{step.name} rejects a valid call", line, rejection) from rejection
         finally:
             stories.add(when, line)
         return result
@@ -297,7 +306,7 @@ class Steps:
         try:
             self._pass(seconds)
         except BaseException:  # even a hang needs the time at which a script can show it
-            self.log.add("look", end_s)
+            self.log.append(Action("look", end_s))
             raise
         runs = self.scheduler.take_runs()
         for run in runs[-_MOST_SHOWN:]:
@@ -321,20 +330,24 @@ class Steps:
         try:
             yield
         except WrongRunsError as wrong:
-            if wrong.look_s is not None:
-                self.log.add("look", wrong.look_s)
-            self.cleanup.close()  # the search for the cause needs timelines of its own
             violation = wrong.violation
+            if isinstance(violation.owed, OwedRuns) and violation.owed.look_s is not None:
+                self.log.append(Action("look", violation.owed.look_s))
+            self.cleanup.close()  # the search for the cause needs timelines of its own
             if isinstance(wrong.job, CronJob):
                 violation = blamed(self.parts, wrong.job.expression, violation)
             raise wrong.rule.broken(violation) from None
 
 
-def is_ordinary(length_s: int) -> bool:
-    """Return whether every scheduler must take an interval or a delay. It may limit others."""
-    return length_s in range(60, 3601, 60)
-
-
-def due_time(now_s: float, delay_s: int) -> float:
-    """Return the due time of a one-off job. It is a whole second, which any scheduler can keep."""
-    return float(int(now_s) + delay_s)
+def _words_of(step: Action) -> list[object]:
+    """Return the arguments of a call as its story shows them."""
+    match TABLE[step.name].timing:
+        case "expression" if step.zone != "UTC":
+            return [step.job, step.expression, step.zone]
+        case "expression":
+            return [step.job, step.expression]
+        case "interval":
+            return [step.job, step.seconds]
+        case "due":
+            return [step.job, text_of(step.due_s, step.zone)]
+    return [step.job] if step.job else []
