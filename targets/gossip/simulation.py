@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Self
 
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
+from fuzzfarm.targets.gossip.checks.wording import description_of
 from fuzzfarm.targets.gossip.interface import Features, SimulatedMember
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit.code import Code
@@ -73,7 +74,7 @@ class Simulation:
         """A description of the first violation, which is empty if there is none."""
         if self.violation is None:
             return ""
-        return str(self.violation).removeprefix("gossip: ")
+        return description_of(self.violation)
 
     def views(self) -> dict[str, list[str]]:
         """Return the members that each running node considers alive, including itself."""

@@ -7,12 +7,15 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, NAMES, SETTLE
+from fuzzfarm.targets.gossip.operations import STEPS, Action
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit.operations import Operation
 
 SEEDS: Final = 4
 """The number of seeds with which a scenario must pass, so that the base rarely does by luck."""
 _JUMP_S: Final = -60.0
+_SETTLING: Final = (Action("run_until_noticed"), Action("settle", lasting=True))
+"""A failure that ends before it is noticed would test the timeouts."""
 
 
 def check(data: bytes, subject: OwnNodes) -> None:
@@ -26,37 +29,34 @@ def check(data: bytes, subject: OwnNodes) -> None:
             raise error
 
 
-def story_of(subject: OwnNodes, operations: Sequence[Operation], number: int) -> list[Operation]:
+def story_of(subject: OwnNodes, operations: Sequence[Operation], number: int) -> list[Action]:
     """Return the calls of a `Simulation` for a scenario. `number` is added to its seed."""
     count, seed = next((given for name, given in operations if name == "start"), (2, 0))
     names = NAMES[:count]
-    story = [Operation("create", (seed + number, False, True)), Operation("start", names), SETTLE]
-    for operation in operations:
-        if {*operation.arguments} <= {*names}:
-            story += _calls(subject, operation)
-    return story if story[-1].name == SETTLE.name else [*story, *_calls(subject, SETTLE)]
+    creation = Action("create", seed=seed + number, judge_errors=True)
+    story = [creation, Action("start", names), Action("settle")]
+    for name, nodes in operations:
+        if {*nodes} <= {*names}:
+            story += _calls(subject, name, nodes)
+    return story if story[-1].method == SETTLE.name else [*story, *_SETTLING]
 
 
-def _calls(subject: OwnNodes, operation: Operation) -> Iterator[Operation]:
+def _calls(subject: OwnNodes, name: str, nodes: tuple[str, ...]) -> Iterator[Action]:
     """Yield the calls for a step, unless it needs a feature that the nodes do not declare."""
     features = subject.features
-    name, node = operation
     match name:
-        case "settle":  # a failure that ends before it is noticed would test the timeouts
-            yield from (Operation("run_until_noticed"), Operation("settle", (True,)))
+        case "settle":
+            yield from _SETTLING
         case "wait":
-            yield Operation("run", (features.detects_within,))
+            yield Action("run", seconds=features.detects_within)
         case "kill" | "partition" | "pause" | "run_until_noticed":
-            yield operation
-        case "restart" | "move" if features.restarts:
-            yield Operation("restart", (*node, name == "move" and features.moves))
-        case "write" | "delete" if features.map and (subject.deletes or name == "write"):
-            yield Operation(name, (*node, KEY))
-        case "leave" if features.leaves_within:
-            yield operation
-        case "notices_departure" if features.leaves_within:
-            yield from (*_calls(subject, SETTLE), operation)
-        case "move_clock" if features.clock_jumps:
-            yield Operation(name, (*node, _JUMP_S))
-        case "start_stranger" if features.secret:
-            yield operation
+            yield Action(name, nodes)
+        case "restart" | "move":
+            if features.restarts:
+                yield Action("restart", nodes, moves=name == "move" and features.moves)
+        case "delete" if not subject.deletes:
+            pass
+        case _ if STEPS[name].feature and getattr(features, STEPS[name].feature):
+            if STEPS[name].is_checking:
+                yield from _SETTLING
+            yield Action(name, nodes, key=KEY, seconds=_JUMP_S)

@@ -1,10 +1,33 @@
-"""The messages for the crash keys that the cluster checks pass around before raising them."""
+"""The violations of the cluster checks, with their messages and the outcomes that they owe."""
 
 from __future__ import annotations
 
+import dataclasses
+import functools
 from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed
+
+
+@dataclasses.dataclass(frozen=True)
+class SameViews(Owed):
+    """The running members, and no others, in the view of every node."""
+
+
+@dataclasses.dataclass(frozen=True)
+class NoStranger(SameViews):
+    """Views without the node that has the wrong secret."""
+
+
+@dataclasses.dataclass(frozen=True)
+class SameValues(Owed):
+    """One of the latest writes of each key on every node."""
+
+
+problem: Final = functools.partial(Violation, check="gossip", owed=Owed())
+wrong_view: Final = functools.partial(problem, owed=SameViews())
+wrong_value: Final = functools.partial(problem, owed=SameValues())
 
 ENTRIES_STAY: Final = "gossip: entries of a member that is gone stay"
 KEY_DIFFERS: Final = "gossip: a key differs between members for good"
@@ -32,10 +55,16 @@ _GOALS: Final = {
 """The message text for each goal that a scenario waits for, by its text in crash keys."""
 
 
-def violation(key: str, detail: str) -> Violation:
+def violation(key: str, detail: str, owed: Owed | None = None) -> Violation:
     """Return a violation with this crash key and its message, which by default is the key."""
-    message = f"gossip: {_MESSAGES[key]}" if key in _MESSAGES else key
-    return Violation(message, detail, key=key)
+    if key not in _MESSAGES:
+        return Violation(key, detail, owed=owed)
+    return Violation(_MESSAGES[key], detail, check="gossip", key=key, owed=owed)
+
+
+def description_of(error: Violation) -> str:
+    """Return the text of a violation without the name of the check."""
+    return f"{error.symptom}: {error.detail}" if error.detail else error.symptom
 
 
 def too_slow(goal: str, detail: str) -> Violation:

@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.interface import Features
+from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
-from fuzzfarm.targets.kit.operations import (
-    Operation,
-    Reduction,
-    replaced,
-)
+from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
 from fuzzfarm.targets.toolkit import costs, same_failure
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -23,18 +21,19 @@ MOST_EVENTS: Final = 15_000
 _OPENING: Final = 10
 """The cost of a new simulation, in events."""
 _FEWEST_NODES: Final = 2
-LINK_FAILURES: Final = ("cut", "refuse", "delay", "drop", "duplicate")
+_SETTLE: Final = Action("settle")
+Story = tuple[Action, ...]
 
 
 def reduced(
-    subject: OwnNodes, operations: Sequence[Operation], error: BaseException
-) -> tuple[list[Operation], BaseException] | None:
+    subject: OwnNodes, steps: Sequence[Action], error: BaseException
+) -> tuple[Story, BaseException] | None:
     """Return the simplest story with the same failure and its error, or None if none repeats it."""
-    errors: dict[tuple[Operation, ...], BaseException] = {}
+    errors: dict[Story, BaseException] = {}
 
-    def replay(candidate: Sequence[Operation]) -> Sequence[Operation] | None:
+    def replay(candidate: Story) -> Story | None:
         costs.reset()
-        if [operation.name for operation in candidate[:2]] != ["create", "start"]:
+        if [step.method for step in candidate[:2]] != ["create", "start"]:
             return None
         with simulation_for(subject, candidate) as simulation:
             count, raised = play(simulation, candidate)
@@ -42,27 +41,19 @@ def reduced(
             return None
         if _site_of(error) is not None and _site_of(raised) != _site_of(error):
             return None
-        errors[tuple(candidate[:count])] = raised
+        errors[candidate[:count]] = raised
         return candidate[:count]
 
-    whole = replay([step for step in operations if step.name != "run" or _seconds_of(step) > 0])
+    whole = replay(tuple(step for step in steps if step.method != "run" or step.seconds > 0))
     if whole is None:
         return None
-    reduction = Reduction(whole, replay, lambda _: _OPENING + costs.spent(), MOST_EVENTS)
-    for plainest in _with_one_failure(subject.features, whole):
-        if reduction.accepts(plainest):
-            break
-    while any(map(reduction.accepts, _cheaper(reduction.story))):
-        pass  # these make all further replays quicker
-    story = reduction.run(
-        lambda current: itertools.chain(_cheaper(current), _plainer(subject.features, current))
+    search = Reduction(whole, replay, MOST_EVENTS, lambda _: _OPENING + costs.spent())
+    search.accepts_any(_with_one_failure(subject.features, whole))
+    search.run(_cheaper)  # this makes all further replays quicker
+    story = shortest_story(
+        search, lambda case: itertools.chain(_cheaper(case), _plainer(subject.features, case))
     )
-    return story, errors[tuple(story)]
-
-
-def _seconds_of(run: Operation) -> float:
-    seconds: float = run.arguments[0]
-    return seconds
+    return story, errors[story]
 
 
 def _site_of(error: BaseException) -> object:
@@ -71,86 +62,63 @@ def _site_of(error: BaseException) -> object:
     return incident.site if isinstance(incident, Incident) else None
 
 
-def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterator[list[Operation]]:
+def _with_one_failure(features: Features, story: Story) -> Iterator[Story]:
     """Yield the plainest story for each kind of failure in a story. Most bugs need no more."""
-    creation, first_nodes, *_ = story
-    *_, judges_errors = creation.arguments
-    kinds = {step.name for step in story}
-    if not kinds.isdisjoint((*LINK_FAILURES, "pause")):
-        kinds.add("partition")
-    failures = [
-        Operation("kill", ("a",)),
-        Operation("restart", ("a", False)),
-        Operation("partition", ("a",)),
-    ]
-    settle = Operation("settle", (False,))
-    wait = Operation("run", (features.detects_within, 1.0))
-    waits = [step for step in story if step.name == "run"]
+    creation, start, *_ = story
+    creation = replace(creation, seed=0, thorough=False)
+    kinds = {"partition" if step.row.isolates else step.method for step in story}
+    failures = [Action(kind, ("a",)) for kind in ("kill", "restart", "partition") if kind in kinds]
+    wait = Action("run", seconds=features.detects_within)
+    waits = [step for step in story if step.method == "run"]
     # Some bugs need an old cluster, in which the counters have grown.
-    ageing = sorted(waits, key=_seconds_of)[-1:]
+    ageing = sorted(waits, key=lambda step: step.seconds)[-1:]
     for before, names, failure in itertools.product(([], ageing), ("ab", "abc"), failures):
-        if failure.name in kinds and len(names) <= len(first_nodes.arguments):
-            start = [
-                Operation("create", (0, False, judges_errors)),
-                Operation("start", tuple(names)),
-            ]
-            yield [*start, settle, *before, failure, wait, settle]
+        if len(names) <= len(start.nodes):
+            yield creation, Action("start", tuple(names)), _SETTLE, *before, failure, wait, _SETTLE
 
 
-def _cheaper(story: list[Operation]) -> Iterator[list[Operation]]:
+def _cheaper(story: Story) -> Iterator[Story]:
     """Yield the story with fewer nodes, and without the thorough checks."""
     creation, start, *steps = story
-    seed, _, judges_errors = creation.arguments
-    if len(start.arguments) > _FEWEST_NODES:
-        for name in reversed(start.arguments):
-            others = (_without(name, step) for step in (start, *steps))
-            yield [creation, *filter(None, others)]
-    yield replaced(story, 0, Operation("create", (seed, False, judges_errors)))
+    if len(start.nodes) > _FEWEST_NODES:
+        for name in reversed(start.nodes):
+            yield tuple(filter(None, (_without(name, step) for step in story)))
+    yield replace(creation, thorough=False), start, *steps
 
 
-def _without(name: str, step: Operation) -> Operation | None:
+def _without(name: str, step: Action) -> Action | None:
     """Return a step for a cluster that lacks a node, or None if it needs that node."""
-    if name not in step.arguments:
+    if name not in step.nodes:
         return step
-    others = tuple(argument for argument in step.arguments if argument != name)
-    if others and step.name in ("start", "partition"):
-        return Operation(step.name, others)
+    others = tuple(node for node in step.nodes if node != name)
+    if others and step.method in ("start", "partition"):
+        return replace(step, nodes=others)
     return None
 
 
-def _plainer(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
+def _plainer(features: Features, story: Story) -> Iterator[list[Action]]:
     for index, step in enumerate(story):
         for simpler in _plainer_steps(features, step):
             yield replaced(story, index, simpler)
     for index, (first, second) in enumerate(itertools.pairwise(story)):
-        if first.name == second.name == "run":
-            both = Operation("run", (round(_seconds_of(first) + _seconds_of(second), 6), 1.0))
+        if first.method == second.method == "run":
+            both = Action("run", seconds=round(first.seconds + second.seconds, 6))
             yield [*story[:index], both, *story[index + 2 :]]
-    creation, start, *_ = story
-    _seed, *options = creation.arguments
-    yield replaced(story, 0, Operation("create", (0, *options)))
+    creation, start, *steps = story
+    yield [replace(creation, seed=0), start, *steps]
     # The removal of nodes has left gaps in their names.
-    names = dict(zip(start.arguments, "abcdefgh", strict=False))
-    yield [
-        Operation(name, tuple(names.get(argument, argument) for argument in arguments))
-        for name, arguments in story
-    ]
+    names = dict(zip(start.nodes, "abcdefgh", strict=False))
+    yield [replace(step, nodes=tuple(names[node] for node in step.nodes)) for step in story]
 
 
-def _plainer_steps(features: Features, step: Operation) -> Iterator[Operation]:
-    match step:
-        case ("settle" | "notices_departure" | "forgets", _):
-            yield Operation("settle", (False,))
-        case ("run", (seconds, _)):
-            plain = (1.0, 5.0, features.detects_within, features.deadline_s)
-            yield from (Operation("run", (plain_s, 1.0)) for plain_s in plain if plain_s < seconds)
-        case ("leave", (name,)):
-            yield Operation("kill", (name,))
-        case ("restart", (name, moves)):
-            yield Operation("kill", (name,))
-            if moves:
-                yield Operation("restart", (name, False))
-        case ("write", (name, key, _, _)):
-            yield Operation("write", (name, key, 1, None))
-        case (kind, (name, *_)) if kind in (*LINK_FAILURES, "pause", "pause_task"):
-            yield Operation("partition", (name,))
+def _plainer_steps(features: Features, step: Action) -> Iterator[Action]:
+    if step.method == "run":
+        plain = (1.0, 5.0, features.detects_within, features.deadline_s)
+        yield from (Action("run", seconds=seconds) for seconds in plain if seconds < step.seconds)
+    elif step.row.is_checking:
+        yield _SETTLE
+    elif step.row.isolates:
+        yield Action("partition", step.nodes[:1])
+    elif step.method in ("leave", "restart"):
+        yield Action("kill", step.nodes)
+    yield replace(step, moves=False, size=1, ttl_s=None)

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.checks.wording import description_of
 from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, Trait
 from fuzzfarm.targets.gossip.subjects.code_node import ASYNCIO_SHAPE, OwnNode
 from fuzzfarm.targets.kit import accidents, guesses, sample_sessions
@@ -66,8 +67,10 @@ def adapt(sampler: Sampler) -> Implementation:
         # Its signatures decide how a node is called, so this is the only attempt.
         node = sampler.attempt(sample, shape=code.contract.shape, description="a sample node")
         deletes = isinstance(node, OwnNode) and bool(features.map) and _deletes(code, node)
-    if isinstance(node, MisfitError | Violation):
-        raise MisfitError(str(node).removeprefix("gossip: "))
+    if isinstance(node, Violation):
+        raise MisfitError(description_of(node))
+    if isinstance(node, MisfitError):
+        raise MisfitError(str(node))
     if isinstance(node, Exception):
         raise MisfitError
     sampler.choose([(node.shape, node)])

@@ -12,13 +12,15 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.checks.wording import problem
 from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
+from fuzzfarm.targets.gossip.operations import METHODS, NOW
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.binding import Binding, Role
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.support import signatures
-from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world.hosts import Host
@@ -26,17 +28,8 @@ from fuzzfarm.targets.toolkit.world.loop import LIFE
 
 ASYNCIO_SHAPE: Final = "async run()"
 _PORT: Final = 1
-_NOW: Final = ("now", "now_ms")
 _MADE_WITH: Final = ("host", "name", "address", "seeds", "generation", "rng", "send", "clock")
-_TICK: Final = ("tick", "on_tick", "step")
-_RECEIVE: Final = ("receive", "handle", "handle_message", "on_message")
-_CLOSE: Final = ("close", "aclose", "shutdown", "stop")
-_SET: Final = ("set", "put")
-_MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes", "alive", "members")
-"""The names of the view, in order of preference, because `members` may include the dead."""
 _NAME_TYPES: Final = (str, tuple, ipaddress.IPv4Address)
-_NO_NAMES: Final = "gossip: the members are no names, or names with a bool"
-_NO_PAIRS: Final = "gossip: the messages to send are no (peer, data) pairs"
 _PARAMETERS: Final = {
     "name": "name|node_name|local_name|node_id|id|me|self_id",
     "address": "address|addr",
@@ -72,14 +65,16 @@ def _roles_of(
     return found
 
 
-def _method(
-    node: object, names: tuple[str, ...], roles: tuple[str, ...], order: tuple[str, ...] = ()
-) -> _Method:
-    """Return the first of these methods that the node has. Raise MisfitError if it has none."""
-    for name in names:
-        found = getattr(node, name, None)
+def _method(node: object, operation: str, *more_roles: str, name: str = "") -> _Method:
+    """Return the method for an operation, or the one with `name`. Raise MisfitError if none."""
+    row = METHODS[operation]
+    order = row.order
+    roles = tuple(dict.fromkeys((*order, *row.roles, *more_roles, *NOW)))
+    names = (name,) if name else row.guessed_names or (operation,)
+    for candidate in names:
+        found = getattr(node, candidate, None)
         if inspect.iscoroutinefunction(found):
-            raise MisfitError(f"{type(node).__name__}.{name} must not be async")
+            raise MisfitError(f"{type(node).__name__}.{candidate} must not be async")
         if inspect.ismethod(found):
             return _Method(found, _roles_of(found.__func__, roles, order, 1))
         if callable(found):
@@ -126,21 +121,22 @@ class OwnNode(asyncio.DatagramProtocol):
         runs_itself = inspect.iscoroutinefunction(getattr(node, "run", None))
         self._is_plain = hasattr(node, "tick") or not runs_itself
         if self._is_plain:
-            self._tick = _method(node, _TICK, (*_NOW, "elapsed"), ("now",))
-            self._receive = _method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
+            self._tick = _method(node, "tick")
+            self._receive = _method(node, "receive")
             self._leave: _Method | None = None
             if features.leaves_within:
-                self._leave = _method(node, ("leave",), _NOW)
+                self._leave = _method(node, "leave")
         # An attribute `alive` may also be a flag about the node itself.
-        views = (name for name in _MEMBERS if not isinstance(getattr(node, name, False), bool))
+        names = METHODS["members"].guessed_names
+        views = (name for name in names if not isinstance(getattr(node, name, False), bool))
         view = next(views, "members")
         is_attribute = hasattr(node, view) and not callable(getattr(node, view))
         if is_attribute:
             self._view = _Method(functools.partial(getattr, node, view), Binding())
         else:
-            self._view = _method(node, (view,), _NOW, _NOW)
+            self._view = _method(node, "members", name=view)
         if features.map:
-            is_map = any(hasattr(node, name) for name in _SET)
+            is_map = any(hasattr(node, name) for name in METHODS["set"].guessed_names)
             store = node if is_map else getattr(node, "store", node)
             self.store = _Store(self, store, features)
 
@@ -154,7 +150,7 @@ class OwnNode(asyncio.DatagramProtocol):
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
         host = self._host
         factory = self._code.function
-        roles = (*_MADE_WITH, "secret", *_NOW)
+        roles = (*_MADE_WITH, "secret", *NOW)
         has_sockets = not hasattr(factory, "tick") and (
             inspect.iscoroutinefunction(getattr(factory, "run", None))
             or "host" in signatures.signature(factory).parameters
@@ -186,9 +182,9 @@ class OwnNode(asyncio.DatagramProtocol):
     def _close(self) -> object:
         """Close the node if it has a method for that, and return the result for awaiting."""
         self._has_ended = True
-        for name in _CLOSE:
+        for name in METHODS["close"].guessed_names:
             if callable(close := getattr(self._node, name, None)):
-                roles = [Role(role, _PARAMETERS.get(role, "")) for role in _NOW]
+                roles = [Role(role, _PARAMETERS.get(role, "")) for role in NOW]
                 return self.call(_Method(close, binding.match(close, roles)))
         return None
 
@@ -211,12 +207,16 @@ class OwnNode(asyncio.DatagramProtocol):
         now_s = self._host.time()
         return {"now": now_s, "now_ms": round(1000 * now_s), "elapsed": self._features.tick}
 
+    def perform(self, operation: str) -> None:
+        """Call a method that takes only the time, and send the messages that it returns."""
+        self.send_all(self.call(_method(self._node, operation)))
+
     def probe(self) -> None:
         """Raise an exception if the results of the node's methods have another shape."""
         if self._is_plain:
             if not self._has_seeds:
                 raise MisfitError("its constructor has no parameter `seeds`")
-            self.send_all(self.call(self._tick))
+            self.perform("tick")
         else:
             self._host.world.run(0.0)
         self.members()
@@ -229,7 +229,8 @@ class OwnNode(asyncio.DatagramProtocol):
             if all(isinstance(member, _NAME_TYPES) for member in view):
                 view = dict.fromkeys(map(self._name_of, view), True)
         if not isinstance(view, Mapping) or any(type(flag) is not bool for flag in view.values()):
-            raise rules.RESULT_TYPES.broken(Violation(_NO_NAMES, shown(view)))
+            symptom = "the members are no names, or names with a bool"
+            raise rules.RESULT_TYPES.broken(problem(symptom, shown(view)))
         return {self._host.name: True} | {self._name_of(member): view[member] for member in view}
 
     def _name_of(self, member: object) -> str:
@@ -305,7 +306,8 @@ def _pairs(messages: Any) -> Collection[tuple[str, object]]:
         pairs = list(messages.items() if isinstance(messages, Mapping) else messages)
         if all(map(_is_pair, pairs)):
             return pairs
-    raise rules.RESULT_TYPES.broken(Violation(_NO_PAIRS, shown(messages)))
+    symptom = "the messages to send are no (peer, data) pairs"
+    raise rules.RESULT_TYPES.broken(problem(symptom, shown(messages)))
 
 
 class _Store:
@@ -314,11 +316,11 @@ class _Store:
     def __init__(self, node: OwnNode, store: object, features: Features) -> None:
         self._node = node
         timed = ("ttl",) if features.map == OWNED else ()
-        self._set = _method(store, _SET, ("key", "value", *timed, *_NOW), ("key", "value"))
-        self._get = _method(store, ("get",), ("key", *_NOW), ("key",))
+        self._set = _method(store, "set", *timed)
+        self._get = _method(store, "get")
         self.deletes = bool(timed) or hasattr(store, "delete")
         if self.deletes:
-            self._delete = _method(store, ("delete",), ("key", *_NOW), ("key",))
+            self._delete = _method(store, "delete")
         if timed and not self._set.roles.takes("ttl"):
             raise MisfitError("an owned map needs set(key, value, ttl)")
 

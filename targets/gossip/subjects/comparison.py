@@ -12,15 +12,16 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.gossip.checks.scenario import story_of
-from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
+from fuzzfarm.targets.gossip.explaining.replaying import make, play, simulation_for, source_of
 from fuzzfarm.targets.gossip.inputs import scenarios
 from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, SETTLE
 from fuzzfarm.targets.gossip.interface import EVENTUAL
+from fuzzfarm.targets.gossip.operations import STEPS, Action
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit import histories
 from fuzzfarm.targets.kit.comparing import Comparison, Step
-from fuzzfarm.targets.kit.operations import Operation, replaced
+from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.toolkit import drawing, features
 from fuzzfarm.targets.toolkit.calls import Ending
@@ -32,22 +33,14 @@ _PROMPT_TICKS: Final = 4
 """The ticks in which the base has to notice a leave, so that the change gets time to spare."""
 _FLOOD: Final = 100
 """The datagrams of a node in a tick or a second that end a scenario, which would take minutes."""
-_CHANGES: Final = ("write", "delete")
 
 
 def _undeclared(subject: OwnNodes, operations: Sequence[Operation], ticks: int) -> dict[str, Any]:
     """Return the further features that some steps need. A leave may take this many ticks."""
-    needs = {
-        **dict.fromkeys(("partition", "pause"), ("heals", True)),
-        **dict.fromkeys(_CHANGES, ("map", EVENTUAL)),
-        **dict.fromkeys(
-            ("leave", "notices_departure"), ("leaves_within", ticks * subject.features.tick)
-        ),
-        "move": ("moves", True),
-        "move_clock": ("clock_jumps", True),
-        "start_stranger": ("secret", True),
-    }
-    wanted = dict(needs[name] for name, _ in operations if name in needs)
+    needed = [STEPS[name].feature for name, _ in operations if name in STEPS]
+    needed += ("moves" for name, _ in operations if name == "move")
+    values = {"map": EVENTUAL, "leaves_within": ticks * subject.features.tick}
+    wanted = {feature: values.get(feature, True) for feature in needed if feature}
     wanted["max_rate"] = math.ceil(_FLOOD / min(subject.features.tick, 1))
     return {name: value for name, value in wanted.items() if not getattr(subject.features, name)}
 
@@ -66,26 +59,25 @@ def _send(subject: OwnNodes, data: bytes) -> list[Step]:
 
 
 def _notices_kill_promptly(subject: OwnNodes) -> bool:
-    wait = Operation("run", (_PROMPT_TICKS * subject.features.tick,))
-    story = [*story_of(subject, (), 0), Operation("kill", ("a",)), wait]
+    wait = Action("run", seconds=_PROMPT_TICKS * subject.features.tick)
+    story = [*story_of(subject, (), 0), Action("kill", ("a",)), wait]
     with simulation_for(subject, story) as simulation:
         _, error = play(simulation, story)
         return error is None and simulation.views() == {"b": ["b"]}
 
 
-def _steps(subject: OwnNodes, story: Sequence[Operation]) -> Iterator[Step]:
+def _steps(subject: OwnNodes, story: Sequence[Action]) -> Iterator[Step]:
     """Yield the calls of a story up to its first failure, with the answers after each `settle`."""
-    names = [name for name, _ in story if name != "run_until_noticed"]
-    changes = [at for at, name in enumerate(names) if name in _CHANGES]
-    is_ordered = all(names[at - 1] == names[at + 1] == SETTLE.name for at in changes)
+    steps = [step for step in story if step.method != "run_until_noticed"]
+    changes = [at for at, step in enumerate(steps) if step.row.feature == "map"]
+    is_ordered = all(steps[at - 1].method == steps[at + 1].method == "settle" for at in changes)
     with simulation_for(subject, story) as simulation:
-        for name, arguments in story[1:]:
-            shown = () if name == SETTLE.name else arguments
-            line = f"cluster.{name}({', '.join(map(repr, shown))})"
+        for step in story[1:]:
+            line = source_of(dataclasses.replace(step, lasting=False))
             try:
-                getattr(simulation, name)(*arguments)
+                make(simulation, step)
                 yield Step(line)
-                if name in (SETTLE.name, "notices_departure"):
+                if step.row.is_checking and step.method != "run":
                     yield from _answers(simulation, has_map=bool(changes), is_ordered=is_ordered)
             except MisfitError:
                 raise
@@ -128,17 +120,18 @@ def _claims(subject: OwnNodes, data: bytes) -> Iterator[Claim]:
 def _smaller(data: bytes) -> Iterator[bytes]:
     start, *steps = FORMAT.decode(data)
     yield from (FORMAT.encode([start, *fewer]) for fewer in histories.shorter(steps))
-    if start.arguments[0] > 2:
-        yield FORMAT.encode([start._replace(arguments=(2, start.arguments[1])), *steps])
+    count, seed = start.arguments
+    if count > 2:
+        yield FORMAT.encode([Operation("start", (2, seed)), *steps])
 
 
 def _smaller_claims(claim: Claim) -> Iterator[Claim]:
     """Yield the claim with fewer steps, and with seeds for which the base has not been asked."""
-    operations = FORMAT.decode(claim.data)
-    count, seed = operations[0].arguments
+    start, *steps = FORMAT.decode(claim.data)
+    count, seed = start.arguments
     if seed < scenarios.MOST_SEED:
         start = Operation("start", (count, scenarios.MOST_SEED + seed))
-        yield claim._replace(data=FORMAT.encode(replaced(operations, 0, start)))
+        yield claim._replace(data=FORMAT.encode([start, *steps]))
     yield from (claim._replace(data=data) for data in _smaller(claim.data))
 
 

@@ -11,9 +11,8 @@ from fuzzfarm.targets.gossip.subjects.reference import reference
 from fuzzfarm.targets.gossip.tests import samples
 from fuzzfarm.targets.gossip.tests.test_gossip_own_code import HEALS, PUBLISHER, REPLICA, SOON
 from fuzzfarm.targets.tests import findings, machine_findings
-from fuzzfarm.targets.tests.machine_findings import MOST_LINES, transcript
+from fuzzfarm.targets.tests.machine_findings import transcript
 from fuzzfarm.targets.toolkit.explanations import FailedCase
-from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 NOISE = [("lose", 0, 1, 2, True), ("wait", 5.0), ("settle",)]
@@ -77,68 +76,60 @@ def test_a_long_story_keeps_only_the_failure_that_it_needs(monkeypatch):
     assert calls == ["start", "run", "restart", "run", "settle", "views"]
 
 
-@pytest.mark.parametrize(
-    ("node", "declarations", "bug", "steps", "group"),
-    [
-        (samples.Heartbeats, SOON, "ghost", KILL, ("converges", "a node that stops")),
-        (samples.Heartbeats, HEALS, "heal", PARTITION, OUT_OF_REACH),
-        (samples.Heartbeats, HEALS, "heal", CUTS, OUT_OF_REACH),
-        (
-            samples.Heartbeats,
-            SOON,
-            "restart",
-            [("wait", 300.0), ("restart", 0, False)],
-            ("converges", "a restart"),
-        ),
-        (samples.Replica, REPLICA, "leave", [("leave", 0, True)], ("leaves", "a graceful leave")),
-        (
-            samples.Replica,
-            REPLICA,
-            "tie",
-            [("write_at_once", 0, 1, "x")],
-            ("replicates", "a second writer"),
-        ),
-        (
-            samples.Replica,
-            REPLICA,
-            "tombstone",
-            [("take_turns", 1, 1, "x", False)],
-            ("replicates", "a deletion"),
-        ),
-        (samples.Publisher, PUBLISHER, "lose", [("write_at_once", 0, 1, "x")], ("replicates",)),
-        (samples.OverUdp, SOON, "raises", PARTITION, ("", OUT_OF_REACH[1])),
-        (
-            Trusting,
-            f"{PUBLISHER}&secret=true",
-            "secret",
-            [("stranger",), ("wait", 5.0)],
-            ("keeps-out", "a stranger"),
-        ),
-        (Trusting, f"{PUBLISHER}&max-rate=5", "flood", [], ("max-rate",)),
-        (Trusting, f"{PUBLISHER}&idle-rate=5", "flood", [], ("idle-rate",)),
-        (
-            Trusting,
-            f"{PUBLISHER}&forgets-after=5",
-            "lists",
-            [("outlive", 0, False)],
-            ("forgets", "a node that stops"),
-        ),
-        (Trusting, PUBLISHER, "types", KILL, ("result-types", "a node that stops")),
-    ],
-    ids=lambda value: value if isinstance(value, str) and value.isalpha() else "",
-)
-@pytest.mark.integration
-def test_the_test_fails_until_the_bug_is_fixed(node, declarations, bug, steps, group, request):
-    monkeypatch = request.getfixturevalue("monkeypatch")
-    found = found_with(bug, node, declarations, steps, monkeypatch)
-    source = findings.source_of(found)
-
-    assert (found.rule, *found.needs) == group
-    assert (found.severity is Severity.SECURITY) == (bug == "secret")
-    assert len(source.splitlines()) <= MOST_LINES
-    assert not findings.passes(source, request)
-    monkeypatch.delenv("GOSSIP_BUG")
-    assert findings.passes(source, request), source
+BUGS = [
+    (samples.Heartbeats, SOON, "ghost", KILL, ("converges", "a node that stops")),
+    (samples.Heartbeats, HEALS, "heal", PARTITION, OUT_OF_REACH),
+    (samples.Heartbeats, HEALS, "heal", CUTS, OUT_OF_REACH),
+    (
+        samples.Heartbeats,
+        SOON,
+        "restart",
+        [("wait", 300.0), ("restart", 0, False)],
+        ("converges", "a restart"),
+    ),
+    (samples.Replica, REPLICA, "leave", [("leave", 0, True)], ("leaves", "a graceful leave")),
+    (
+        samples.Replica,
+        REPLICA,
+        "tie",
+        [("write_at_once", 0, 1, "x")],
+        ("replicates", "a second writer"),
+    ),
+    (
+        samples.Replica,
+        REPLICA,
+        "tombstone",
+        [("take_turns", 1, 1, "x", False)],
+        ("replicates", "a deletion"),
+    ),
+    (
+        samples.Publisher,
+        PUBLISHER,
+        "version",
+        [("take_turns", 1, 1, "x", False)],
+        ("replicates", "a second writer"),
+    ),
+    (samples.Publisher, PUBLISHER, "lose", [("write_at_once", 0, 1, "x")], ("replicates",)),
+    (samples.OverUdp, SOON, "raises", PARTITION, ("", OUT_OF_REACH[1])),
+    (
+        Trusting,
+        f"{PUBLISHER}&secret=true",
+        "secret",
+        [("stranger",), ("wait", 5.0)],
+        ("keeps-out", "a stranger"),
+    ),
+    (Trusting, f"{PUBLISHER}&max-rate=5", "flood", [], ("max-rate",)),
+    (Trusting, f"{PUBLISHER}&idle-rate=5", "flood", [], ("idle-rate",)),
+    (
+        Trusting,
+        f"{PUBLISHER}&forgets-after=5",
+        "lists",
+        [("outlive", 0, False)],
+        ("forgets", "a node that stops"),
+    ),
+    (Trusting, PUBLISHER, "types", KILL, ("result-types", "a node that stops")),
+]
+"""The samples with their declarations, bugs and steps, and the rule and needs of each finding."""
 
 
 @pytest.mark.parametrize("fix", ["Unforgiving", "OverUdp"])

@@ -175,6 +175,11 @@ class Polls:
                 await callback()
 
 
+class Restarts(Once):
+    def restart(self, now=None):
+        return self
+
+
 class RecomputesOnRestart(Once):
     def restart(self, now):
         new = RecomputesOnRestart()

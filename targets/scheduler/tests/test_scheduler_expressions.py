@@ -164,7 +164,9 @@ def test_the_test_of_a_finding_fails_until_the_bug_is_fixed(code, fixed, monkeyp
     script = EXPLAINER.explain(failed).script
     assert stages.assessed(EXPLAINER, failed) is not None
     body = "\n".join(script.test).replace("\n", "\n    ")
-    source = "\n".join([*script.imports, "def test():", f"    {body}", "test()"])
+    source = "\n".join(
+        [*script.imports, *script.definitions, "def test():", f"    {body}", "test()"]
+    )
     with pytest.raises((AssertionError, IndexError, ValueError)):
         exec(source, {})
     monkeypatch.setattr(wide_samples, code.__name__, fixed)

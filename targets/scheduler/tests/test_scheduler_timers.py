@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import seconds_of
 from fuzzfarm.targets.scheduler.interface import Behavior
-from fuzzfarm.targets.scheduler.tests import samples, timers, wrapped
+from fuzzfarm.targets.scheduler.tests import samples, timers
 from fuzzfarm.targets.scheduler.tests.playing import play_on
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import findings, machine_findings, machines
@@ -32,7 +32,10 @@ OTHER_NAMES = "methods.add_interval=plan&methods.remove=forget&methods.run_due=s
 CORRECT = [
     *((code, "grace=1") for code in (timers.LoopTimers, timers.TimersAndTick, timers.TaskPerJob)),
     *((code, "grace=1") for code in (timers.ThreadTimers, timers.Background, timers.Poller)),
-    *((code, "") for code in (timers.SlowPoller, timers.Pooled, timers.ThreadPerJob)),
+    *(
+        (code, "")
+        for code in (timers.CatchingUp, timers.SlowPoller, timers.Pooled, timers.ThreadPerJob)
+    ),
     *((code, "") for code in (timers.UnderLock, timers.RejectsReentry, timers.InExecutor)),
     *((code, "") for code in (timers.OnlyCoroutines, timers.validating, timers.trusting)),
     (timers.Events, "missed=all&isolates=true"),
@@ -43,7 +46,7 @@ CORRECT = [
     (timers.Saved, PERSISTENT),
 ]
 WRONG = [
-    (wrapped.Jobs, "zones=true", "due-is-late", [CRON, DUE], "runs"),
+    (timers.CatchingUp, "", "slow", [CRON, LATER], "timers"),
     (timers.LoopTimers, "", "remove", [CRON, REMOVE, LATER], "inactive"),
     (timers.LoopTimers, "", "first-only", [CRON, LATER], "timers"),
     (timers.LoopTimers, "", "in-timer", [CRON, LATER], ""),
@@ -111,21 +114,19 @@ def test_a_search_finds_the_bug(code, declarations, bug, monkeypatch):
     assert machine_findings.searched("scheduler", code, declarations, examples=2000).session
 
 
-def test_each_bug_has_a_session_and_a_test_that_fails_until_it_is_fixed(tmp_path, monkeypatch):
-    tests = {}
-    for code, declarations, bug, steps, rule in WRONG:
-        monkeypatch.setenv("CRON_BUG", "")
-        play(code, declarations, steps)
-        monkeypatch.setenv("CRON_BUG", bug)
-        found = played("scheduler", code, declarations, story_of(code, steps))
-        assert found.rule == rule, (code, bug)
-        assert machine_findings.pasted(found) == found.session[-1].outcome, (code, bug)
-        name = f"{code.__name__}{len(tests)}"
-        tests |= {(name, value): findings.source_of(found) for value in (bug, "fixed")}
+@pytest.mark.parametrize("start_s", [START_S - 30, START_S - 29, START_S])
+def test_an_optional_run_that_is_late_is_called_late_and_may_be_on_time(
+    start_s, monkeypatch, request
+):
+    monkeypatch.setenv("CRON_BUG", "slow")
+    steps = [("create", start_s), CRON, ("wait", ("now", 70))]
+    found = played("scheduler", timers.CatchingUp, "", steps)
+    source = findings.source_of(found)
 
-    passes = machine_findings.verdicts(tmp_path, "CRON_BUG", tests)
-
-    assert passes == {(name, value): value == "fixed" for name, value in tests}
+    assert (found.rule, found.summary) == ("timers", "a job runs too late")
+    assert not findings.passes(source, request)
+    monkeypatch.delenv("CRON_BUG")
+    assert findings.passes(source, request), source
 
 
 @pytest.mark.parametrize(

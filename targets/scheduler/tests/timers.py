@@ -102,6 +102,28 @@ class TaskPerJob:
         await asyncio.gather(*self.tasks.values(), return_exceptions=True)
 
 
+class CatchingUp:
+    """Polls in a task, and runs a job for each of its minutes since the one in which it came."""
+
+    def __init__(self):
+        self.tasks = {}
+
+    async def add(self, name, expression, callback):
+        async def poll():
+            due = timestamp(added - 60, expression)
+            while True:
+                await asyncio.sleep(65 if has("slow") else 5)
+                while due <= time.time():
+                    guarded(callback)
+                    due = timestamp(due, expression)
+
+        added = time.time()
+        self.tasks[name] = asyncio.create_task(poll())
+
+    async def remove(self, name):
+        self.tasks.pop(name).cancel()
+
+
 class ThreadTimers:
     def __init__(self):
         self.timers = {}

@@ -11,10 +11,20 @@ from typing import Any, Final
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues, describe
 from fuzzfarm.targets.gossip.checks.machine.node_errors import NodeErrors
-from fuzzfarm.targets.gossip.checks.wording import KEY_DIFFERS, STRANGER_JOINS, violation
+from fuzzfarm.targets.gossip.checks.wording import (
+    KEY_DIFFERS,
+    STRANGER_JOINS,
+    NoStranger,
+    SameValues,
+    SameViews,
+    problem,
+    violation,
+    wrong_view,
+)
 from fuzzfarm.targets.gossip.inputs import damage
 from fuzzfarm.targets.gossip.interface import OWNED, STRANGER, Implementation, SimulatedMember
-from fuzzfarm.targets.kit.operations import Log
+from fuzzfarm.targets.gossip.operations import Action
+from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.rules import Rule, depends_on
@@ -44,10 +54,10 @@ class Cluster:
     def __init__(
         self, subject: Implementation, seed: int, *, is_thorough: bool, judges_errors: bool = False
     ) -> None:
-        self.log = Log()
+        self.log = StepLog[Action]()
         """The steps so far, as the calls of a `Simulation` that repeat them."""
-        self.log.add("create", seed, is_thorough, judges_errors)
         self._is_in_step = False
+        self.note("create", seed=seed, thorough=is_thorough, judge_errors=judges_errors)
         self.world = World(seed)
         self.errors = NodeErrors(self.world, subject.code, judges=judges_errors)
         self.members: list[SimulatedMember] = []
@@ -77,7 +87,7 @@ class Cluster:
 
     def start(self, names: Sequence[str]) -> None:
         """Start the first nodes."""
-        self._note("start", *names)
+        self.note("start", *names)
         hosts = [self.world.host(name) for name in names]
         self.record(f"start {_names(hosts)}")
         depends_on("discovers", "tick")
@@ -108,14 +118,15 @@ class Cluster:
 
     # The story
 
-    def _note(self, name: str, *arguments: object) -> None:
-        if not self._is_in_step:
-            self.log.add(name, *arguments)
+    def note(self, method: str, *nodes: str, **options: Any) -> None:
+        """Log a step, unless it is part of another. `options` are fields of `Action`."""
+        if self.log.is_kept and not self._is_in_step:
+            self.log.append(Action(method, nodes, **options))
 
     @contextlib.contextmanager
-    def _step(self, name: str, *arguments: object) -> Iterator[None]:
+    def _step(self, method: str, *nodes: str, **options: Any) -> Iterator[None]:
         """Log a step that consists of others, which are not logged."""
-        self._note(name, *arguments)
+        self.note(method, *nodes, **options)
         outer = self._is_in_step
         self._is_in_step = True
         try:
@@ -139,7 +150,7 @@ class Cluster:
         """Return the failure to report if the nodes differ, which an exception may have caused."""
         self.errors.raise_unnoticed()
         incident = self.errors.behind(self.views())
-        if incident is None or symptom.oracle == STRANGER_JOINS:
+        if incident is None or isinstance(symptom.owed, NoStranger):
             return symptom
         if not (self.errors.judges and incident.is_uncaught):
             return incident.added_to(symptom)
@@ -176,7 +187,7 @@ class Cluster:
 
     def part(self, side: Collection[SimulatedMember]) -> None:
         """Partition the network between these members and the others."""
-        self._note("partition", *(member.name for member in side))
+        self.note("partition", *(member.name for member in side))
         near = [member.host for member in side]
         far = [host for host in self.hosts if host not in near]
         if far:
@@ -185,7 +196,7 @@ class Cluster:
 
     def heal(self) -> None:
         """Remove all network failures."""
-        self._note("heal")
+        self.note("heal")
         if self._has_bad_links:
             self._has_bad_links = False
             self.record("heal the network")
@@ -198,17 +209,17 @@ class Cluster:
 
     def cut(self, source: Host, target: Host) -> None:
         """Drop all traffic from one node to another."""
-        self._note("cut", source.name, target.name)
+        self.note("cut", source.name, target.name)
         self._link(source, target, "drop all messages").is_cut = True
 
     def refuse(self, source: Host, target: Host) -> None:
         """Make sending from one node to another fail with an error."""
-        self._note("refuse", source.name, target.name)
+        self.note("refuse", source.name, target.name)
         self._link(source, target, "fail every attempt to send").refuses = True
 
     def delay(self, source: Host, target: Host, seconds: float) -> None:
         """Set the time that the datagrams from one node to another take."""
-        self._note("delay", source.name, target.name, seconds)
+        self.note("delay", source.name, target.name, seconds=seconds)
         failure = "end the delay"
         if seconds > USUAL_DELAY_S:
             failure = f"add {seconds:g} s of delay"
@@ -218,7 +229,7 @@ class Cluster:
     def lose(self, source: Host, target: Host, count: int, *, twice: bool) -> None:
         """Drop the next datagrams on a link, or deliver them twice."""
         verb = "duplicate" if twice else "drop"
-        self._note(verb, source.name, target.name, count)
+        self.note(verb, source.name, target.name, count=count)
         messages = "message" if count == 1 else f"{count} messages"
         link = self._link(source, target, f"{verb} the next {messages}")
         link.lose = 0 if twice else count
@@ -227,14 +238,14 @@ class Cluster:
     def pause(self, host: Host) -> None:
         """Pause a host, if it is running."""
         if host.is_running and not host.is_paused:
-            self._note("pause", host.name)
+            self.note("pause", host.name)
             self.impair(f"pause {host.name}", is_link=False)
             host.pause()
 
     def pause_task(self, host: Host, number: int) -> None:
         """Pause one task of a running node while its other tasks continue."""
         if host.is_running:
-            self._note("pause_task", host.name, number)
+            self.note("pause_task", host.name, number=number)
             self.impair(f"pause task {number} of {host.name}", is_link=False)
             depends_on("stalls")
             host.pause_task(number)
@@ -242,7 +253,7 @@ class Cluster:
     def kill(self, host: Host) -> None:
         """Kill a node, unless it is the last one running."""
         if len(self.running) > 1:
-            self._note("kill", host.name)
+            self.note("kill", host.name)
             if host.is_running:
                 self.disturb(f"kill {host.name}")
             host.kill()
@@ -253,7 +264,7 @@ class Cluster:
 
     def resume(self, host: Host) -> None:
         """Resume a host and all of its tasks."""
-        self._note("resume", host.name)
+        self.note("resume", host.name)
         if host.is_held:
             self.record(f"resume {host.name}")
         self._owed += _EXCHANGE * host.backlog
@@ -261,7 +272,7 @@ class Cluster:
 
     def restart(self, member: SimulatedMember, *, moves: bool) -> None:
         """Kill a node if it is running, and start a new incarnation."""
-        self._note("restart", member.name, moves)
+        self.note("restart", member.name, moves=moves)
         self.disturb(f"restart {member.name}{' at a new address' if moves else ''}")
         member.host.kill()
         if moves:
@@ -281,7 +292,7 @@ class Cluster:
 
     def set_clock(self, host: Host, seconds: float) -> None:
         """Move the wall clock of a host forward or back."""
-        self._note("move_clock", host.name, seconds)
+        self.note("move_clock", host.name, seconds=seconds)
         self.disturb(f"move the clock of {host.name} by {seconds:+,.0f} s")
         depends_on("clock-jumps")
         host.skew_s += seconds
@@ -292,7 +303,7 @@ class Cluster:
 
         Raise a violation if the nodes flood the network or a node returns a stale value.
         """
-        self._note("run", round(seconds, 6), step_s)
+        self.note("run", seconds=round(seconds, 6), step_s=step_s)
         left_s = seconds
         network = self.world.network
         limit = self._features.max_rate * len(self.members)
@@ -311,8 +322,8 @@ class Cluster:
                 self._owed -= max(0, sent - limit)
             if self._owed < 0:
                 with rules.MAX_RATE:
-                    raise Violation(
-                        "gossip: nodes flood the network with datagrams",
+                    raise problem(
+                        "nodes flood the network with datagrams",
                         f"the nodes send {sent} datagrams in {step_s:g} s, "
                         f"expected at most {limit}",
                         key="gossip: nodes talk without end",
@@ -330,8 +341,8 @@ class Cluster:
         limit = self._features.max_datagram
         with rules.FITS_DATAGRAM:
             if longest > limit:
-                raise Violation(
-                    "gossip: a message does not fit into a datagram",
+                raise problem(
+                    "a message does not fit into a datagram",
                     f"a node sends {longest} bytes, expected at most {limit}",
                 )
 
@@ -340,7 +351,7 @@ class Cluster:
 
         Only exceptions count, because such a copy may be a well-formed message with wrong facts.
         """
-        self._note("damage", seed)
+        self.note("damage", seed=seed)
         self.record("deliver damaged copies of all messages")
         self.errors.is_disturbed = True
         copies = functools.partial(damage.copies, random.Random(seed))
@@ -356,7 +367,7 @@ class Cluster:
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
-        self._note("start_stranger")
+        self.note("start_stranger")
         self.record("start a stranger, which has the wrong secret")
         depends_on("secret")
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
@@ -375,15 +386,15 @@ class Cluster:
     def _must_have_noticed(self, departed: SimulatedMember) -> None:
         for other in self.running:
             if other.node.members().get(departed.name) and not self._may_be_split:
-                raise Violation(
-                    "gossip: a member that left gracefully is still considered alive",
+                raise wrong_view(
+                    "a member that left gracefully is still considered alive",
                     self._shown(other, seen_by(other)),
                     key="gossip: who said goodbye counts as there",
                 )
 
     def outlive(self, member: SimulatedMember, *, is_polite: bool) -> None:
         """Remove a node for good, later restart another, and check that all forget the first."""
-        with self._step("forgets", member.name, is_polite):
+        with self._step("forgets", member.name, leaves=is_polite):
             self.settle()
             if not is_polite:
                 self.kill(member.host)
@@ -412,16 +423,15 @@ class Cluster:
             for member in self.running:
                 seen = seen_by(member)
                 if seen - running:
-                    raise Violation(
-                        "gossip: a dead member is considered alive again",
+                    raise wrong_view(
+                        "a dead member is considered alive again",
                         self._shown(member, seen),
                         key="gossip: a dead member is back",
                     )
                 if but is None and running - seen and not self._may_be_split:
-                    text = self._shown(member, seen)
-                    raise Violation(
-                        "gossip: a running member is considered dead although nothing failed",
-                        text,
+                    raise wrong_view(
+                        "a running member is considered dead although nothing failed",
+                        self._shown(member, seen),
                         key="gossip: a member counts as gone without a reason",
                     )
 
@@ -431,8 +441,8 @@ class Cluster:
         for member in self.running:
             with rules.FORGETS:
                 if gone := sorted(member.node.members().keys() - running):
-                    raise Violation(
-                        "gossip: a dead member is never removed from the member list",
+                    raise problem(
+                        "a dead member is never removed from the member list",
                         f"{member.name} still lists {gone}, expected only {sorted(running)}",
                         key="gossip: a member is never forgotten",
                     )
@@ -441,7 +451,7 @@ class Cluster:
 
     def write(self, member: SimulatedMember, key: str, size: int, ttl_s: float | None) -> None:
         """Write a new value of at least `size` bytes."""
-        self._note("write", member.name, key, size, ttl_s)
+        self.note("write", member.name, key=key, size=size, ttl_s=ttl_s)
         depends_on("map")
         text = f"{member.name} sets {key!r} to {describe(self.promises.next_value(size))}"
         if ttl_s is None:
@@ -452,7 +462,7 @@ class Cluster:
 
     def fill(self, member: SimulatedMember, numbers: range, size: int) -> None:
         """Write a key for each number."""
-        self._note("write_many", member.name, numbers, size)
+        self.note("write_many", member.name, numbers=numbers, size=size)
         keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
         self.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
         depends_on("map")
@@ -461,7 +471,7 @@ class Cluster:
 
     def delete(self, member: SimulatedMember, key: str) -> None:
         """Delete a key."""
-        self._note("delete", member.name, key)
+        self.note("delete", member.name, key=key)
         self.record(f"{member.name} deletes {key!r}")
         depends_on("map")
         self.promises.delete(member, key)
@@ -504,7 +514,7 @@ class Cluster:
         began_s = self._now_s()
         # The log gets one step, whose length is known only afterwards.
         position = len(self.log.operations)
-        with self._step("run", self._features.detects_within + self._features.tick, 1.0):
+        with self._step("run", seconds=self._features.detects_within + self._features.tick):
             while (
                 self._now_s() < began_s + self._features.detects_within
                 and self._has_unnoticed_silence()
@@ -512,7 +522,7 @@ class Cluster:
                 self.run(1.0)
             self.run(self._features.tick)
         del self.log.operations[position:]
-        self._note("run", round(self._now_s() - began_s, 6), 1.0)
+        self.note("run", seconds=round(self._now_s() - began_s, 6))
 
     def _has_unnoticed_silence(self) -> bool:
         """Return whether an active node lists a member from which no news can reach it."""
@@ -541,7 +551,7 @@ class Cluster:
         Raise a violation if it does not converge, or converges on a wrong state. With `lasting`,
         the agreement must last for a while even if nothing was written.
         """
-        with self._step("settle", lasting):
+        with self._step("settle", lasting=lasting):
             self._undo_failures()
             end_s = self._now_s() + self._features.deadline_s
             self._wait(self._who_is_wrong, end_s)
@@ -587,8 +597,8 @@ class Cluster:
         limit = round(self._stable_s * self._features.idle_rate * len(self.members))
         with rules.IDLE_RATE:
             if limit and sent > limit:
-                raise Violation(
-                    "gossip: an idle cluster sends too many datagrams",
+                raise problem(
+                    "an idle cluster sends too many datagrams",
                     f"the nodes send {sent} in {self._stable_s:g} s, expected at most {limit}",
                     key="gossip: nodes have much to say, though nothing happens",
                 )
@@ -602,33 +612,35 @@ class Cluster:
         known = {frozenset(member.node.members()) for member in self.running}
         return self._features.forgets_after if len(known) > 1 else 0.0
 
-    def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
+    def _wait(self, wrong: Callable[[], Violation | None], end_s: float) -> None:
         def wait() -> None:
             while (found := wrong()) is not None:
                 if self._now_s() >= end_s:
-                    raise violation(*found)
+                    raise found
                 self.run(1.0)
 
         self._demand(rules.CONVERGES, wait)
 
-    def _what_is_wrong(self) -> tuple[str, str] | None:
+    def _what_is_wrong(self) -> Violation | None:
         found = self._who_is_wrong()
         if found is not None or self._may_be_split:
             return found
         text = self.promises.difference(self.running)
-        return (KEY_DIFFERS, text) if text else None
+        return violation(KEY_DIFFERS, text, SameValues()) if text else None
 
-    def _who_is_wrong(self) -> tuple[str, str] | None:
+    def _who_is_wrong(self) -> Violation | None:
         running = {member.name for member in self.running}
         for member in self.running:
             seen = seen_by(member)
             if STRANGER in seen:
-                text = self._shown(member, seen)
-                return STRANGER_JOINS, text
+                return violation(STRANGER_JOINS, self._shown(member, seen), NoStranger())
             if seen - running:
-                return "gossip: a member that is gone counts as there", self._shown(member, seen)
-            if running - seen and not self._may_be_split:
-                return "gossip: a member that is there counts as gone", self._shown(member, seen)
+                key = "gossip: a member that is gone counts as there"
+            elif running - seen and not self._may_be_split:
+                key = "gossip: a member that is there counts as gone"
+            else:
+                continue
+            return violation(key, self._shown(member, seen), SameViews())
         return None
 
     def _shown(self, member: SimulatedMember, seen: Iterable[str]) -> str:

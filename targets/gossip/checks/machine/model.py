@@ -7,8 +7,8 @@ import math
 from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
+from fuzzfarm.targets.gossip.checks.wording import wrong_value
 from fuzzfarm.targets.gossip.interface import Features, SimulatedMember
-from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
 """The keys that are checked after every step. Other keys are checked only after convergence."""
@@ -105,14 +105,14 @@ class StoreModel:
                 continue
             if self._has_ended(write):
                 text = f"{member.name} has {describe(write.value)} for {key!r}, which has expired"
-                raise Violation(
-                    "gossip: a value is returned after it has expired",
+                raise wrong_value(
+                    "a value is returned after it has expired",
                     text,
                     key="gossip: a value outlives its end",
                 )
             if before is not None and self._is_older(write, before):
                 text = f"{member.name} has {describe(write.value)} for {key!r} again"
-                raise Violation("gossip: a value that was overwritten comes back", text)
+                raise wrong_value("a value that was overwritten comes back", text)
             self._seen[member, member.life, key] = write
 
     def _has_ended(self, write: RecordedWrite) -> bool:
@@ -164,8 +164,8 @@ class StoreModel:
                 what = "a lost value" if value is None else "a value that is over"
                 wrong = "lose a value" if value is None else "keep an outdated value"
                 expected = " or ".join(sorted(map(describe, allowed)))
-                raise Violation(
-                    f"gossip: all nodes {wrong}",
+                raise wrong_value(
+                    f"all nodes {wrong}",
                     f"all have {describe(value)} for {key!r}, expected {expected}",
                     key=f"gossip: all agree on {what}",
                 )

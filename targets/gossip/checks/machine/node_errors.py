@@ -104,8 +104,8 @@ class Incident:
 
     def added_to(self, symptom: Violation) -> Violation:
         """Return a violation that begins with this incident, and has the symptom's crash ID."""
-        effect = symptom.summary.removeprefix("gossip: ")
-        symptom.summary = f"gossip: {self.summary}, and {effect}"
+        symptom.symptom = f"{self.summary}, and {symptom.symptom}"
+        symptom.summary = f"gossip: {symptom.symptom}"
         symptom.detail = f"{self}; then {symptom.detail}"
         symptom.args = (f"{symptom.summary}: {symptom.detail}",)
         symptom.facts = self

@@ -8,6 +8,7 @@ from hypothesis.stateful import precondition, rule
 from fuzzfarm.targets.gossip.checks.machine.cluster import USUAL_DELAY_S
 from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
 from fuzzfarm.targets.gossip.interface import SimulatedMember
+from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 
@@ -121,7 +122,8 @@ class WorstOrders(Clients):
             self.restart(members.index(new), moves=False)
             self.leave_alone(new, writer)
             waited_s = self.cluster.world.waits(lambda: writer.name in new.node.members(), 10.0)
-            self.cluster.log.add("run", 10.0 if waited_s is None else round(waited_s, 6), 1.0)
+            seconds = 10.0 if waited_s is None else round(waited_s, 6)
+            self.cluster.log.append(Action("run", seconds=seconds))
             self.leave_alone(new, away)
             self.cluster.run(10.0)
         self.cluster.settle()
