@@ -7,7 +7,16 @@ from fuzzfarm.targets.path.tests.test_path_rules import reference_resolver
 from fuzzfarm.targets.tests import exports
 
 pytestmark = pytest.mark.integration
-NEEDS = {}
+NEEDS = {
+    "slashes-decode": "decodes&refuses=encoded-slashes",
+    "overlong": "decodes&refuses=invalid-utf8",
+    "contains-by-prefix": "links=refuse",
+    "links-pass": "links=refuse",
+    "blocks-the-spelling": "decodes&canonical",
+    "hides-the-spelling": "refuses=hidden-links",
+    "script-by-lower-case": "refuses=scripts",
+    "index-of-a-file": "refuses=slashed-files",
+}
 SAMPLES = [
     ("compares_prefixes", "correct_by_raising", ""),
     ("joins_absolute_paths", "correct", ""),

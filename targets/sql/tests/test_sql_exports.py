@@ -9,7 +9,17 @@ from fuzzfarm.targets.toolkit import faults
 
 pytestmark = pytest.mark.integration
 NEEDS = {
+    **dict.fromkeys(("open-comment-leaks", "escape-ends-text", "hexadecimal-leaks"), "any-text"),
+    "list-marker-grows": "never-grows",
+    "tight-list-stays": "ignores=list-length",
+    "quoted-names-vanish": "keeps=backtick-names",
+    "nesting-recurses": exports.SEPARATE,
     **dict.fromkeys(SLOW_FAULTS, exports.SEPARATE),
+}
+# The growth of the check `linear` finds these, which the quick search of the others leaves out.
+GROWN = {
+    **{name: ("linear", repeated + b"\0\0\0", "linear") for name, repeated in SLOW_FAULTS.items()},
+    "nesting-recurses": ("total", b"SELECT " + b"(" * 3000, ""),
 }
 SAMPLES = [
     ("needs_content", ""),
@@ -32,9 +42,9 @@ SAMPLES = [
 
 def test_the_injected_bugs(tmp_path):
     bugs = exports.of_faults("sql", reference, NEEDS)
-    for name, repeated in SLOW_FAULTS.items():
+    for name, case in GROWN.items():
         with faults.planted(name):
-            found = samples.found_for(reference, "linear", repeated + b"\0\0\0", "linear")
+            found = samples.found_for(reference, *case)
         source = findings.source_of(found)
         bugs.append(exports.Bug(name, source, [reference.__module__], exports.planted(name)))
 

@@ -7,7 +7,10 @@ from fuzzfarm.targets.wasm.tests import test_wasm_findings as samples
 from fuzzfarm.targets.wasm.tests.test_wasm_rules import reference
 
 pytestmark = pytest.mark.integration
-NEEDS = {}
+NEEDS = {
+    "text-format": "validates=all",
+    **dict.fromkeys(("trailing-bytes", "leb-overlong", "section-order"), "validates=sections"),
+}
 SAMPLES = [
     ("any_version", "correct", ""),
     ("no_custom_sections", "correct", ""),
