@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit import writing
@@ -49,8 +49,7 @@ class RunsWriter:
         """The setting in which the error of a job that fails by now counts as a rejection too."""
         self.may_fail = False
         """Whether a correct scheduler may by now raise the error of a failing or invalid job."""
-        self.collects_errors = False
-        """Whether the script adds the exceptions that no call of it gets to the list `errors`."""
+        self._has_removal = False
         _creation, _addition, *all_ticks = sampled
         returns_runs = not (self._shape.has_callbacks or parts.has_timers)
         ticks = all_ticks if returns_runs else []
@@ -155,27 +154,34 @@ class RunsWriter:
         effect = f"{self.callback(step.job)}.side_effect"
         if step.behavior is Behavior.FAILS:
             self.may_fail = True
-            rejecting = f"contextlib.suppress(JobError), {self._rejecting.rejecting}"
+            rejecting = f"{self._rejecting.rejecting}, contextlib.suppress(JobError)"
             setting = self._rejecting.extended(definitions=[_JOB_ERROR])
             self.setting = dataclasses.replace(setting, rejecting=rejecting)
             return [Step(f"{effect} = JobError")]
-        self.collects_errors = True
+        steps = [] if self._has_removal else [Step("removal_errors = []")]
+        self._has_removal = True
         removal = self._calls.call(step._replace(name="remove"))
         keyword = "async def" if removal.startswith("await ") else "def"
         function = block(
             f"{keyword} remove_{step.job}(*_):",
-            block("try:", writing.unless_rejected(self._rejecting, removal)),
+            block("try:", removal),
             "except BaseException as error:  # the scheduler might swallow it",
-            "    errors.append(error)",
+            "    removal_errors.append(error)",
         )
-        return [Step(function), Step(f"{effect} = remove_{step.job}")]
+        return [*steps, Step(function), Step(f"{effect} = remove_{step.job}")]
 
-    def without_accidents(self) -> str:
-        """Return the statement that fails a test if `errors` has an unexpected exception."""
-        if not self.may_fail:
-            return "assert not any(errors)"
+    def without_accidents(self, *, has_errors: bool) -> Iterator[str]:
+        """Yield the statements that fail a test for an exception that no call of it has got.
+
+        With `has_errors`, the list `errors` has those of timers, tasks and threads.
+        """
         raising = writing.unless_rejected(self.setting, "raise error")
-        return block("for error in filter(None, errors):", raising)
+        if self._has_removal:
+            yield block("for error in removal_errors:", raising)
+        if has_errors and self.may_fail:
+            yield block("for error in filter(None, errors):", raising)
+        elif has_errors:
+            yield "assert not any(errors)"
 
     def wrong_count(self, step: Action, outcome: Outcome, owed: OwedRuns) -> Ending:
         """Return the last tick or the runs so far, with the number that the model allows."""

@@ -46,6 +46,7 @@ class StoryWriter:
         if not all(step.is_valid for step in story):
             classes = [*classes, *(parts.rejections or ())]
         self.setting = spelling.rejecting(packages, classes)
+        self._is_watching = False
         self.runs = None
         if parts.shape is not None:
             self.runs = RunsWriter(parts, self.calls, self.setting, self._sampled)
@@ -112,9 +113,10 @@ class StoryWriter:
     def watching(self) -> list[Step]:
         """Return the statements that collect the exceptions of timers, tasks and threads."""
         clock = self.clock
-        if self.runs is None or not self._parts.has_timers:
+        if not self._parts.has_timers:
             return []
-        self.runs.collects_errors = True
+        self._is_watching = True
+        clock.variables.append("errors = []")
         if clock.has_virtual_loop:
             handler = 'lambda _, context: errors.append(context.get("exception"))'
             return [Step(f"loop.set_exception_handler({handler})")]
@@ -132,18 +134,15 @@ class StoryWriter:
         if parts.has_timers and parts.has_threads and parts.is_asynchronous:
             return None  # a script has a fake clock for an event loop or for threads, not for both
         setting = self.setting
-        variables = [*self.clock.variables]
         check = [*ending.check]
         if self.runs is not None:
             setting = self.runs.setting
-            if self.runs.collects_errors:
-                variables.append("errors = []")
-                check.append(self.runs.without_accidents())
+            check += self.runs.without_accidents(has_errors=self._is_watching)
         return Story(
             imports=[*self.calls.spelling.imports, *setting.imports, *IMPORTS],
             definitions=[*setting.definitions, *self.clock.definitions],
             clock=self.clock.fake,
-            variables=variables,
+            variables=self.clock.variables,
             steps=[*steps, *ending.before],
             last=ending.last,
             check=check,
@@ -181,9 +180,9 @@ def _accident(
     if not hangs:
         line = line or writer.outcomes[-1].line
     earlier = writer.watching()
-    collected = Ending(Step("errors", repr([error])), [])
     if not hangs and writer.outcomes[-1].has_failed_removal:
         earlier += writer.steps()
+        collected = Ending(Step("removal_errors", repr([error])), [])
         return "no exception from the removal", writer.script(earlier, collected, line)
     earlier += writer.steps(len(story) - 1)
     expected = "no exception, as the call is valid" if isinstance(error, Exception) else "an answer"
@@ -204,6 +203,7 @@ def _accident(
         expected = "no endless loop"
         call = earlier.pop().code
     else:
+        collected = Ending(Step("errors", repr([error])), [])
         return "no exception in the background", writer.script(earlier, collected, line)
     check = writing.check(setting, call, Answers(error, may_reject=may_fail))
     ending = Ending(Step(call, writing.failure_of(error)), check)

@@ -167,11 +167,15 @@ def _adding(
 
 def _adding_roles(function: Any, timing: str, features: Features) -> Binding:
     wanted = ["name", timing, "callback"]
-    if features.zones and timing == "expression":
+    if timing == "expression":
         wanted.append("zone")
-    roles = [role for role in _PARAMETERS if role.name in wanted]
-    if features.persistent:  # a callback cannot be saved
-        roles = [role._replace(keeps_default=role.name == "callback") for role in roles]
+    # A callback cannot be saved, and a zone that has no default gets UTC.
+    keeps_default = {"callback": features.persistent, "zone": not features.zones}
+    roles = [
+        role._replace(keeps_default=keeps_default.get(role.name, False))
+        for role in _PARAMETERS
+        if role.name in wanted
+    ]
     found = binding.match(function, [*roles, _ONLY_NOW], ("name", timing), 1)
     expression = found.parameter("expression")
     if expression is not None and expression.default is not None:

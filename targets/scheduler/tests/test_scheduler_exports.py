@@ -19,7 +19,6 @@ NEEDS = {
     "slots-pile-up": "missed=once",
     "next-from-slot": "missed=once",
     "restart-skips": "missed=once",
-    "fires-unsaved": "isolates=true",
 }
 """The declarations without which an injected bug is a choice that correct code may make."""
 OF_SHAPES = [
