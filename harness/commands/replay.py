@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import json
 import linecache
 import os
 import pathlib
+import re
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 import click
 
-from fuzzfarm.harness.commands import replay_arguments
 from fuzzfarm.harness.commands.options import (
     completion,
     help_texts,
@@ -33,17 +34,23 @@ from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery.hypothesis_files import has_tests, is_test
 from fuzzfarm.targets.discovery.own_code import (
     Options,
+    names_target,
+    recognized,
     selection_of,
+    selections_of,
     short_form,
     suite_of,
     with_isolation,
 )
 from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
+_CRASH: Final = re.compile(r"crash-.*|[0-9a-f]+")
 TIMES = "Replay N times, each time in a new process."
 PYTEST = "Replay on the Hypothesis tests that pytest collects from PATH, which may have options."
 VERBOSE = "Also print the decorators that reproduce a Hypothesis test case."
@@ -103,11 +110,11 @@ def command(
         raise FarmError(f"--times {times}: give a number of 1 or more")
     store = open_home(home or default_root())
     registry = discover()
-    inputs, selection = (words, suite_of(suite)) if suite else replay_arguments.divided(words)
+    inputs, selection = (words, suite_of(suite)) if suite else divided_arguments(words)
     if (files := _files(inputs, selection)) is not None:
         from fuzzfarm.harness.commands import replay_many
 
-        assigned = replay_arguments.assigned(files, selection or "", options, registry)
+        assigned = assigned_arguments(files, selection or "", options, registry)
         selection_options.require_use(options, list(assigned))
         work = [
             (replay_cases.job_of(ReplayCase(b"", text, with_), registry, store), own)
@@ -170,7 +177,7 @@ def _files(inputs: Sequence[str], selection: str | None) -> list[pathlib.Path] |
     Raise FarmError if a path is missing, and MissingError if the folders are empty.
     """
     first = inputs[0]
-    if len(inputs) == 1 and not (replay_arguments.is_input(first) and pathlib.Path(first).is_dir()):
+    if len(inputs) == 1 and not (is_input(first) and pathlib.Path(first).is_dir()):
         return None
     if selection is None:
         raise _needs_selection(first, "folder")
@@ -190,7 +197,7 @@ def _case(
     store: Home, what: str, selection: str | None, registry: Registry, options: Options
 ) -> ReplayCase:
     if not os.path.isfile(what):  # noqa: PTH113 - pathlib raises an error for a very long text
-        if selection and not replay_arguments.may_be_crash(what):
+        if selection and not may_be_crash(what):
             raise FarmError(f"{what} is no file, folder or crash ID: correct the name")
         crash = crashes.load(store, what)
         if selection:
@@ -256,3 +263,94 @@ def _with_stored_cause(failure: Failure, case: ReplayCase) -> Failure:
 
 def _own(job: Job) -> tuple[str, ...]:
     return job.selected.subject.instrument
+
+
+class ReplayArguments(NamedTuple):
+    """A crash ID or the paths of inputs, and the selection to run them on, if one was given."""
+
+    inputs: tuple[str, ...]
+    selection: str | None
+
+
+class _Likeness(enum.IntEnum):
+    """The strength of the evidence that an argument is a selection and not an input."""
+
+    NONE = 0
+    UNUSABLE_CODE = 1
+    TESTS = 2
+    CERTAIN = 3
+
+
+def divided_arguments(words: Sequence[str]) -> ReplayArguments:
+    """Return the inputs and the selection, which comes last unless the first word is clearly one.
+
+    Raise FarmError if there are several paths but no selection.
+    """
+    first, last = words[0], words[-1]
+    if len(words) == 1:
+        return ReplayArguments((first,), None)
+    if len(words) == 2 and not is_input(first) and may_be_crash(first):
+        return ReplayArguments((first,), last)
+    of_last = _likeness(last)
+    if of_last < _Likeness.CERTAIN and _likeness(first) > of_last:  # libFuzzer's order
+        return ReplayArguments(tuple(words[1:]), first)
+    is_path = os.path.lexists(last) and not last.endswith(".py") and not names_target(last)
+    if of_last is _Likeness.NONE and is_path and not _has_python_tests(pathlib.Path(last)):
+        raise FarmError(
+            f"{last} is no harness, function or test, so the inputs need a selection to run on, "
+            f"e.g. fuzz replay {first} fuzz/fuzz_parse.py"
+        )
+    return ReplayArguments(tuple(words[:-1]), last)
+
+
+def assigned_arguments(
+    files: Sequence[pathlib.Path], text: str, options: Options, registry: Registry
+) -> dict[str, list[pathlib.Path]]:
+    """Return the files for each selection that the text stands for.
+
+    There may be several only if each file lies in the folder of one of them, such as
+    `testdata/fuzz/NAME` of a Go function. Otherwise raise FarmError.
+    """
+    texts = selections_of(text)
+    owners: dict[pathlib.Path, str] = {}
+    for one in texts if texts[1:] and not options else ():
+        described = select([one], registry)[0].subject.described
+        if described is not None and described.regressions:
+            owners[pathlib.Path(described.regressions).resolve()] = one
+    found: dict[str, list[pathlib.Path]] = {}
+    for file in files:
+        owner = owners.get(file.parent.resolve())
+        if owner is None:
+            data = input_files.read(files[0]).data
+            return {selection_of(text, options=options, data=data): list(files)}
+        found.setdefault(owner, []).append(file)
+    return found
+
+
+def may_be_crash(word: str) -> bool:
+    """Return whether a word has the form of a crash ID, or of the start of one."""
+    return _CRASH.fullmatch(word.strip().lower()) is not None
+
+
+def is_input(word: str) -> bool:
+    """Return whether a word is the path of an input or a folder of inputs."""
+    return os.path.lexists(word) and not os.path.lexists(f"{word}/crash.json")
+
+
+def _likeness(word: str) -> _Likeness:
+    exists = os.path.lexists(word)
+    if not exists and (":" in word or "@" in word or names_target(word)):
+        return _Likeness.CERTAIN
+    try:
+        if recognized(word):
+            return _Likeness.CERTAIN
+    except FarmError:  # such as an executable without libFuzzer, which may also be an input
+        return _Likeness.UNUSABLE_CODE
+    path = pathlib.Path(word)
+    is_suite = exists and (has_tests(path) if path.is_dir() else is_test(path))
+    return _Likeness.TESTS if is_suite else _Likeness.NONE
+
+
+def _has_python_tests(path: pathlib.Path) -> bool:
+    """Return whether a folder has Python files, which may get Hypothesis through a helper."""
+    return path.is_dir() and any(path.rglob("*.py"))

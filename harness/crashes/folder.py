@@ -17,7 +17,7 @@ import re
 import shutil
 import tempfile
 from collections.abc import Collection, Mapping
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from fuzzfarm.harness.crashes import migration, needs, packages, provenance, samples, witnesses
 from fuzzfarm.harness.crashes.crash import (
@@ -35,12 +35,15 @@ from fuzzfarm.harness.crashes.crash import (
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.facts import Gap, Return, Widening
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
-from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.crashes.scrubbing import scrub
-from fuzzfarm.harness.failures.failure import MAX_TEXT, from_record
+from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.support.home import Home, write_atomic
+from fuzzfarm.targets.toolkit.trial_evidence import Evidence, Moment
 
+_SCHEDULE: Final = "Fault schedule:"
+_EVENT: Final = re.compile(r" *(-?\d+\.\d+) s  (.*?)(?:  \[([^]]*)\])?")
+_OPERATION: Final = re.compile(r" *(\d+\.\d+) to +(\d+\.\d+) s  (client \S+ on (\S+) .*)")
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
 """The bytes that occur in every `crash.json` of this fingerprint version.
 
@@ -375,3 +378,27 @@ def _input(files: Files, sha256: str, size_bytes: int) -> bytes:
         if data is not None and hashlib.sha256(data).hexdigest() == sha256:
             return data
     raise ValueError(f"the crash's `input` file is missing or does not have the SHA-256 {sha256}")
+
+
+def with_evidence(failure: Failure) -> Failure:
+    """Return the failure with the evidence at the end of its text, if there is any."""
+    _, heading, rest = failure.text.rpartition(f"\n{_SCHEDULE}\n  seed ")
+    if not heading or failure.evidence is not None:
+        return failure
+    parts: dict[str, list[str]] = {}
+    lines: list[str] = []
+    for line in (heading + rest).strip().split("\n"):
+        if line.startswith("  "):
+            lines.append(line[2:])
+        else:
+            lines = parts.setdefault(line.removesuffix(":"), [])
+    operations = map(_OPERATION.fullmatch, parts.get("Operations that contradict each other", ()))
+    events = map(_EVENT.fullmatch, parts.get("Timeline", ()))
+    logs = (it for it in parts if it.startswith("Log of "))
+    evidence = Evidence(
+        tuple(parts[_SCHEDULE[:-1]]),
+        tuple(Moment(float(it[1]), it[3], (it[4],), float(it[2])) for it in operations if it),
+        tuple(Moment(float(it[1]), it[2], tuple((it[3] or "").split())) for it in events if it),
+        tuple((it.removeprefix("Log of "), "\n".join(parts[it])) for it in logs),
+    )
+    return dataclasses.replace(failure, evidence=evidence)

@@ -2,25 +2,29 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import json
 import os
 import pathlib
+import shlex
 import signal
 import socket
 import subprocess
 from collections.abc import Hashable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness.jobs import confinement, strays, suite_groups
+from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.protocol.channel import SIZE_BYTES
 from fuzzfarm.harness.workers.protocol.messages import Apart, Begun, Ended, Message
 from fuzzfarm.harness.workers.protocol.spec import read
+from fuzzfarm.targets.discovery.pytest_settings import ROOT_FILES
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children, running
 from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.toolkit.kinds import spelled
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
@@ -176,7 +180,7 @@ class ForkServers:
         self._apart = apart
         self._of: dict[Hashable, ForkServerProcess] = {}
         self._all: list[ForkServerProcess] = []
-        self._groups = suite_groups.groups_of(jobs)
+        self._groups = suite_groups_of(jobs)
         self._collected: dict[str, tuple[str, ...]] = {}
         """The files that were collected together for the latest worker of each job."""
 
@@ -225,3 +229,41 @@ class ForkServers:
         """Kill all fork servers."""
         for prepared in self._all:
             prepared.close()
+
+
+# Each test file of a project is a job. Starting pytest and importing the project for each of them
+# would take longer than their tests.
+def suite_groups_of(jobs: Iterable[Job]) -> dict[str, tuple[str, ...]]:
+    """Return the test files to collect together, by the name of each selection that shares them.
+
+    pytest must choose the same root and settings for a group as for each of its files, because the
+    names of tests depend on that. A job with options for pytest is collected by itself.
+    """
+    groups = collections.defaultdict[Hashable, dict[str, str]](dict)
+    for job in jobs:
+        file = file_of(job.selected.subject_name) if job.engine.capabilities.tests_project else None
+        if file is not None and (root := _root_of(file)) is not None:
+            key = (root, job.engine.name, job.environment, tuple(job.variables.values()))
+            groups[key][job.selected.name] = file
+    shared = (group for group in groups.values() if len(group) > 1)
+    return {name: tuple(group.values()) for group in shared for name in group}
+
+
+def file_of(subject: str) -> str | None:
+    """Return the test file that a suite consists of, or None if it has other arguments."""
+    try:
+        [word] = shlex.split(spelled(subject).argument)
+    except ValueError:
+        return None
+    return word if word.endswith(".py") and pathlib.Path(word).is_file() else None
+
+
+def _root_of(file: str) -> pathlib.Path | None:
+    """Return a folder that is the same for files with the same root, or None if that is unclear."""
+    path, start = pathlib.Path(file).absolute(), pathlib.Path.cwd()
+    if ".." in path.parts:
+        path = path.resolve()
+    for folder in path.parents:
+        if any((folder / name).is_file() for name in ROOT_FILES):
+            return folder
+    return start if path.is_relative_to(start) else None

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
 import os
+import pathlib
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -14,8 +16,9 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.needs import Need, NeedRule
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.jobs import replay_reach, replay_sanitizers
+from fuzzfarm.harness.jobs import replay_reach
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -24,6 +27,18 @@ from fuzzfarm.targets.toolkit import features, injection
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, from_record
 
+_UNDEFINED: Final = "UndefinedBehaviorSanitizer"
+_SYMBOLS: Final = {
+    "AddressSanitizer": (b"__asan_init\0",),
+    "HWAddressSanitizer": (b"__hwasan_init\0",),
+    "LeakSanitizer": (b"__asan_init\0", b"__hwasan_init\0", b"__lsan_init\0", b"liblsan.so"),
+    "MemorySanitizer": (b"__msan_init\0",),
+    "ThreadSanitizer": (b"__tsan_init\0",),
+    _UNDEFINED: (b"__ubsan_handle_",),
+}
+SANITIZERS: Final = frozenset(_SYMBOLS)
+_X86_64: Final = 62
+_CALL: Final = re.compile(rb"\xe8(?=(....))", re.DOTALL)
 # These names are stored with crashes and regression inputs.
 TIME: Final = "the time limit in seconds"
 MEMORY: Final = "the memory limit in MiB"
@@ -106,8 +121,8 @@ def unmet(job: Job, needs: Iterable[Need]) -> str:
 
 def _value(job: Job, need: Need) -> str | float | None:
     server = _server_of(job)
-    if need.name in replay_sanitizers.NAMES:
-        return not replay_sanitizers.lacks(job, need.name)
+    if need.name in SANITIZERS:
+        return not lacks_sanitizer(job, need.name)
     if trait := re.fullmatch(_TRAIT.format("(.*)"), need.name):
         return trait[1] not in job.contract.lacks
     if need.name == EXTENSION:
@@ -134,7 +149,7 @@ def _shown_by(failure: Failure, selection: str) -> Iterator[Need]:
         yield Need(_DETECTOR.format(detector))
     if PYTHON_STACK in failure.text:
         yield Need(EXTENSION)
-    elif sanitizer := replay_sanitizers.needed_for(failure):
+    elif sanitizer := sanitizer_for(failure):
         yield Need(sanitizer)
     if failure.kind == "leak":
         yield Need(LEAKS)
@@ -251,3 +266,50 @@ def _is_logged(failure: Failure) -> bool:
     from fuzzfarm.targets.toolkit.servers.failures import LOST_WORKER, REPORTED
 
     return failure.server.endswith((REPORTED, LOST_WORKER))
+
+
+def sanitizer_for(failure: Failure) -> str:
+    """Return the sanitizer without which a failure goes unnoticed, or "" if it needs none."""
+    is_own_finding = failure.kind == "leak" or failure.type.startswith(failure.tool)
+    return failure.tool if failure.tool in SANITIZERS and is_own_finding else ""
+
+
+def lacks_sanitizer(job: Job, sanitizer: str) -> bool:
+    """Return whether the job's binaries are known, and none is built with the sanitizer."""
+    from fuzzfarm.harness.engines.server_digest import binaries_of
+
+    subject = job.selected.subject
+    binaries = []
+    if binary := CommonSettings.of_subject(subject).binary:
+        binaries = [pathlib.Path(binary)]
+    elif (entry := server_subjects.entry_of(subject)) and entry.command:
+        binaries = binaries_of(entry)
+    found = [_has(path, path.stat().st_mtime_ns, sanitizer) for path in binaries if path.is_file()]
+    return bool(found) and not any(found)
+
+
+@functools.cache
+def _has(path: pathlib.Path, _modified_ns: int, sanitizer: str) -> bool:
+    content = path.read_bytes()
+    if not any(symbol in content for symbol in _SYMBOLS[sanitizer]):
+        return False
+    return sanitizer != _UNDEFINED or _may_call_handlers(path)
+
+
+def _may_call_handlers(path: pathlib.Path) -> bool:
+    """Return whether code may call UBSan, whose runtime Clang links into every fuzz target."""
+    from fuzzfarm.targets.toolkit.binaries import elf
+
+    binary = elf.read(path)
+    if binary is None or binary.machine != _X86_64:
+        return True
+    handlers = {
+        symbol.address
+        for symbol in binary.symbols
+        if symbol.name.startswith("__ubsan_handle_") and "cfi" not in symbol.name
+    }
+    after_call = binary.addresses(".text").start + 5
+    return not handlers or any(
+        after_call + call.start() + int.from_bytes(call[1], "little", signed=True) in handlers
+        for call in _CALL.finditer(binary.section(".text"))
+    )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import sys
 from collections import Counter
@@ -11,11 +12,23 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.crashes.cause_groups.severity import Harm
 from fuzzfarm.harness.events.events import PRIVATE, CrashesGrouped, CrashFound, RunFinished
 from fuzzfarm.harness.events.finding import Certainty, Finding
-from fuzzfarm.harness.output import blocked, fitting, packages, ranked_lines
+from fuzzfarm.harness.output import blocked, fitting, packages
 from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 
+HEADINGS: Final[dict[str, str]] = {
+    Harm.SECURITY: "possible security bugs",
+    Harm.VALID: "on valid input",
+    Harm.EXTREME: "on huge or deep input, or with a high cost",
+    Harm.MALFORMED: "only on malformed input",
+}
+_COUNTED_AS: Final[dict[str, str]] = {
+    **HEADINGS,
+    Harm.SECURITY: "about security",
+    Harm.EXTREME: "on extreme input",
+    Harm.LENIENCY: "of leniency",
+}
 OLD: Final = "old (the base has it too)"
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones are shown briefly."""
@@ -117,7 +130,7 @@ def crashes(
     )
     if len(shown) < (total if layout.is_verbose else len(groups)):
         ending.insert(0, _count_line(record, groups, shown))
-    headings = [*ranked_lines.headings(shown)]
+    headings = [*tier_headings(shown)]
     parts = [[*_briefly(record, it, run.old_crashes, layout)] for it in shown]
     others = sum(map(len, headings)) + len(ending)
     for number, group in enumerate(shown[:WHOLE]):
@@ -141,7 +154,7 @@ def _fitting(
     whole = [*fitting.fitted(_whole(record, first, old, layout), layout.terminal)]
     size = len(whole) + len(lenient) + 2  # the count of the others, and an empty line
     shown = [first]
-    for group, heading in zip(rest, [*ranked_lines.headings(groups)][1:], strict=True):
+    for group, heading in zip(rest, [*tier_headings(groups)][1:], strict=True):
         is_lenient = group.harm == Harm.LENIENCY
         if not is_lenient:
             size += len(heading) + len([*_briefly(record, group, old, layout)])
@@ -157,7 +170,7 @@ def _count_line(
     option = triage_options(record.found[groups[0].crashes[0]])
     total = sum(len(group.crashes) for group in groups)
     left = [group for group in groups if group not in shown]
-    if tiers := ranked_lines.by_tier(left):
+    if tiers := by_tier(left):
         return f"{counted(len(left), 'more group')}{tiers}; see `triage list{option}`"
     counts = f"{total:,} crashes in {counted(len(groups), 'group')}"
     if left:
@@ -213,7 +226,7 @@ def _briefly(
     first, *others = (record.found[crash] for crash in group.crashes)
     finding, further = _findings(record, group)
     if finding is not None and group.harm and not layout.is_verbose:
-        yield ranked_lines.line(group, finding, _age(first, old), layout.width)
+        yield group_line(group, finding, _age(first, old), layout.width)
         return
     if layout.is_verbose or finding is None:
         yield crash_line(first, old)
@@ -302,3 +315,32 @@ def blocked_attempts(record: RunRecord) -> Iterator[str]:
     yield from doubts
     if record.blocked or doubts:
         yield ""
+
+
+def group_line(group: CrashesGrouped, finding: Finding, age: str, width: int) -> str:
+    """Return the one line of a group whose first crash has this finding and this age."""
+    others = len(group.crashes) - 1
+    more = f" (+{others})" if others else ""
+    if group.harm == Harm.LENIENCY:
+        name = finding.package.partition(" ")[0] or finding.function or finding.fuzzed
+        text = f"{age}{more}: {name} tolerates malformed input"
+    else:
+        text = f"{age}{more}: {finding.headline or finding.title}"
+    return fitting.cut(f"{finding.crash}  {text}", width)
+
+
+def tier_headings(groups: Sequence[CrashesGrouped]) -> Iterator[list[str]]:
+    """Yield the lines above each group: a heading where a tier begins, if there are several."""
+    has_tiers = len({group.harm for group in groups if group.harm}) > 1
+    previous = groups[0].harm if groups else ""
+    for group in groups:
+        begins = has_tiers and group.harm != previous and group.harm in HEADINGS
+        yield [f"{HEADINGS[group.harm]}:"] if begins else []
+        previous = group.harm
+
+
+def by_tier(groups: Sequence[CrashesGrouped]) -> str:
+    """Count some groups by their tiers, as in ` (2 on valid input)`, if they have tiers."""
+    counts = collections.Counter(group.harm for group in groups if group.harm in _COUNTED_AS)
+    parts = ", ".join(f"{count:,} {_COUNTED_AS[harm]}" for harm, count in counts.items())
+    return f" ({parts})" if parts else ""

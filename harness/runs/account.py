@@ -7,23 +7,25 @@ serves local runs, distributed runs and replays.
 from __future__ import annotations
 
 import collections
+import contextlib
 import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.crashes import input_records, regressions, store
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.events.events import Envelope, Event
+from fuzzfarm.harness.events.events import Envelope, Event, SuiteTestFinished
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.crash_description import failing_cases
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, as_old, not_tested, was_tested
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs import suite_account
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, sorted_crashes
 from fuzzfarm.harness.support.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -77,7 +79,7 @@ class Account:
         self._crashes: dict[str, events.CrashFound] = {}
         self._named_crashes: set[str] = set()
         """The crashes that the run has found or owes."""
-        self._open = suite_account.OpenCrashes(plan.home)
+        self._open = OpenCrashes(plan.home)
         self._tests = collections.defaultdict[str, list[events.SuiteTestFinished]](list)
         self._reports: dict[tuple[str, str, str], Item] = {}
         """The best report on each item, by kind, job and name."""
@@ -168,7 +170,7 @@ class Account:
         for name, job in self._jobs.items():
             if job.engine.capabilities.tests_project:
                 tests = together(self._tests[name])
-                yield from (suite_account.item_of(test, name, code) for test in tests)
+                yield from (suite_item_of(test, name, code) for test in tests)
         # The user has asked pytest to pass over broken files, but a change must not break more.
         broken_code = code if self._options.is_old_gap else 0
         for (kind, owner, name), item in sorted(self._reports.items()):
@@ -256,3 +258,36 @@ def _has_found(job: Job, kept: str) -> bool:
     """Return whether the record of a kept input names the job's package."""
     record = input_records.read(regressions.folder_to_keep_in(job.selected) / kept)
     return record.package == job.package
+
+
+def suite_item_of(test: SuiteTestFinished, job: str, code: int) -> Item:
+    """Return the item of a test. It asks for the exit code only if pytest would not pass."""
+    if test.failures or test.expected_failures or test.has_died:
+        return was_tested(Owed.TEST, test.test, "it failed", job)
+    if test.objection:
+        return not_tested(Owed.TEST, test.test, test.objection, code, job)
+    if test.executions and not test.is_vacuous:
+        return was_tested(Owed.TEST, test.test, counted(test.executions, "execution"), job)
+    usual = "no test case ran to its end" if test.executions else "the run ended before its turn"
+    return not_tested(Owed.TEST, test.test, test.note or usual, code if test.idle else 0, job)
+
+
+class OpenCrashes:
+    """A cache of the tests that each open crash has an example for."""
+
+    def __init__(self, home: Home) -> None:
+        self._home = home
+        self._tests: dict[str, set[str]] = {}
+
+    def of_test(self, test: str, crashes: Iterable[str]) -> tuple[str, ...]:
+        """Return those of the crashes that are open and belong to a test."""
+        return tuple(sorted(crash for crash in crashes if test in self._tests_of(crash)))
+
+    def _tests_of(self, name: str) -> set[str]:
+        if name not in self._tests:
+            self._tests[name] = set()
+            with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
+                crash = store.load(self._home, name)
+                if crash.is_open:
+                    self._tests[name] = {case["test"] for case in failing_cases(crash)}
+        return self._tests[name]

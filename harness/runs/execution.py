@@ -6,7 +6,11 @@ shared servers last until the process exits. Other programs use `api.run`, which
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import math
+import os
+import pathlib
 import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -16,12 +20,11 @@ from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
-from fuzzfarm.harness.planning.options import Options, Stop, new_name
+from fuzzfarm.harness.planning.options import ENDLESS_S, Options, Stop, new_name
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs import run_phase
-from fuzzfarm.harness.runs.run_lock import in_use
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.slots import Slots
-from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support import locks, signals
 from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import progress, status_line
 from fuzzfarm.targets.support.errors import FarmError
@@ -66,7 +69,7 @@ def execute(
         events = supervisor.events()
         if not plan.options.mode.is_steered:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
-        with run_phase.fuzzing(slots, plan.options):
+        with fuzzing_phase(slots, plan.options):
             return _publish(plan, events, stop, sinks, opening)
 
     return _as_run(plan, supervise)
@@ -216,3 +219,59 @@ def interrupted_events(
     name = new_name()
     now_s = time.time()
     return Envelope(name, now_s, None, started), Envelope(name, now_s, None, finished)
+
+
+@contextlib.contextmanager
+def in_use(folder: pathlib.Path) -> Iterator[None]:
+    """Create the folder and hold its lock. A suspended process keeps it; a killed one does not."""
+    folder.mkdir(parents=True, exist_ok=True)
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        # No other process can hold the lock, because `fuzz clean` ignores new, empty folders.
+        locks.acquire(descriptor, 0.0, shared=True)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def fuzzing_phase(slots: Slots, options: Options) -> contextlib.AbstractContextManager[None]:
+    """Return the phase in which the workers run."""
+
+    def count() -> tuple[int, int]:
+        done = sum(running.totals.executions for running in slots.jobs)
+        left = sum(map(_executions_left, slots.jobs))
+        return done, done + left if left else 0
+
+    if options.mode.is_deterministic:
+        return progress.phase("fuzzing", math.inf, "executions", GateCounter(slots))
+    limit_s = options.budget_s - slots.passed_s() if options.budget_s < ENDLESS_S else math.inf
+    return progress.phase("fuzzing", limit_s, "executions", count)
+
+
+class GateCounter:
+    """The used part of a gate's budget, whose total is fixed when the jobs begin.
+
+    Stored inputs, restarts and extensions come on top of the budget, and only delay the counter.
+    """
+
+    def __init__(self, slots: Slots) -> None:
+        self._slots = slots
+        self._total = self._left()
+        self._done = 0
+
+    def __call__(self) -> tuple[int, int]:
+        """Return the used and the total number of executions."""
+        self._done = max(self._done, self._total - self._left())
+        return self._done, self._total
+
+    def _left(self) -> int:
+        left = round(self._slots.shared.reserve) if self._slots.shared else 0
+        for running in self._slots.jobs:
+            left += running.job.usual_engine.capabilities.execution_cost * _executions_left(running)
+        return left
+
+
+def _executions_left(running: RunningJob) -> int:
+    if running.over or running.refused is not None:
+        return 0
+    return max(running.limit.expected(running.restarts + 1) - running.totals.executions, 0)

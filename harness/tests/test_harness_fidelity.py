@@ -5,7 +5,7 @@ import json
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.frontends.pyharness import setup_flags, source
+from fuzzfarm.targets.frontends.pyharness import capture, source
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 
 pytest.importorskip("atheris")
@@ -119,7 +119,11 @@ def test_the_command_line_beats_setup_and_setup_beats_the_options_file(tmp_path)
     settings = HarnessSettings(path=str(tmp_path / "fuzz_x.py"), flags=flags, given=["timeout"])
     arguments = ["x", "-timeout=1", "-max_len=1", "--own", "-dict=gone", str(tmp_path), "-runs=3"]
     unused = ("-dict=gone, which does not exist", str(tmp_path), "-runs=3")
-    assert setup_flags.read(arguments, settings) == ({"timeout": 9, "max_len": 1}, None, unused)
+    assert capture.read_setup_flags(arguments, settings) == (
+        {"timeout": 9, "max_len": 1},
+        None,
+        unused,
+    )
 
 
 def test_a_template_is_no_literal_flag(tmp_path):

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
 from fuzzfarm.harness.failures.check_errors import own_error
-from fuzzfarm.harness.workers import detectors, forks, limits, servers, uncaught_errors
+from fuzzfarm.harness.workers import confinement, forks, limits, servers, uncaught_errors
 from fuzzfarm.harness.workers.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.workers.instrumentation.variants import Rewrite
@@ -28,6 +28,7 @@ from fuzzfarm.targets.toolkit import awaiting, claims, contracts, faults, resour
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.injection import KINDS
 from fuzzfarm.targets.toolkit.kinds import Check, Inputs, Running, Subject, spelled
 from fuzzfarm.targets.toolkit.references import load, require_metadata
 
@@ -203,7 +204,7 @@ def load_job(
     request = LoadRequest(
         f"check {spec.check} of {name}", instrumented, rewrite, hooks, spec.test_files
     )
-    watching = detectors.for_check(spec, check, subject)
+    watching = detectors_for(spec, check, subject)
     loaded = Loaded(
         check, subject, inputs, _never, adapter, None, detectors=watching, explainer=explainer
     )
@@ -307,3 +308,19 @@ def _guard_of_samples(
 def _never(_data: bytes, _subject: Any) -> None:
     """Stand in for the check until the engine's loader has loaded it."""
     raise RuntimeError("the check was not loaded")
+
+
+def detectors_for(spec: Spec, check: Check, subject: Subject) -> Detectors | None:
+    """Return the detectors of a check, or None if it has none."""
+    is_implied = check.detect is None and not check.roots and subject.described is None
+    if is_implied and (not check.detects_by_default or spec.package.startswith("fuzzfarm.")):
+        return None
+    if not (kinds := KINDS if check.detect is None else check.detect):
+        return None
+    from fuzzfarm.harness.workers.injection.paths import Paths
+    from fuzzfarm.harness.workers.injection.watch import Detectors, DetectorSettings
+    from fuzzfarm.targets.support.user_code import located
+
+    paths = Paths((str(located(root)) for root in check.roots), confinement.original)
+    settings = DetectorSettings(kinds, paths, subject.instrument, is_implied, check.max_size_bytes)
+    return Detectors(settings, uncaught_errors.noted)

@@ -9,18 +9,21 @@ import subprocess
 import sys
 from typing import Final, NoReturn
 
+import click
+
 from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.project_python import checkout, entry, switch
 from fuzzfarm.harness.planning.project_python.interpreter import probe
 from fuzzfarm.harness.revisions import kept_builds
 from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.action import (
     artifacts,
     differences,
     extras,
     github,
     lookup,
-    matrix,
     native,
     step,
     workflow_output,
@@ -35,10 +38,13 @@ from fuzzfarm.reports.action.merge import merge
 from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
+from fuzzfarm.reports.action.saved_corpus import restore_histories
+from fuzzfarm.reports.nightly import commands
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.triage.markup import fence
 
 SWITCHED: Final = "--in-project"
 """The argument that marks a step which has been restarted in the project's interpreter."""
@@ -84,7 +90,7 @@ def _run(inputs: ActionInputs, arguments: list[str]) -> None:
         _install_extras(inputs, project)
         _continue_in(project, arguments)
     elif inputs.mode == "plan":
-        jobs, page = matrix.plan(inputs)
+        jobs, page = plan_matrix(inputs)
         _set_outputs({"code": "0", "matrix": jobs})
         workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     elif inputs.mode == "merge":
@@ -146,3 +152,23 @@ def _command_in(
 
 def _set_outputs(outputs: dict[str, str]) -> None:
     workflow_output.write(os.environ, "GITHUB_OUTPUT", workflow_output.assignments(outputs))
+
+
+def plan_matrix(inputs: ActionInputs) -> tuple[str, str]:
+    """Return the matrix as JSON, and the Markdown summary. Raise FarmError if there is no job."""
+    try:
+        given = commands.matrix.make_context("fuzz matrix", list(inputs.select)).params
+    except click.UsageError as error:
+        raise FarmError(
+            f"invalid select input ({error.format_message()}): in mode plan, give the arguments "
+            "of `fuzz matrix`"
+        ) from None
+    home = open_home(given["home"] or inputs.home)
+    restore_histories(inputs.kept, home)
+    jobs = commands.matrix_jobs(
+        given["selections"], given["scale"], given["total_minutes"], home.root
+    )
+    listing = commands.listing(jobs)
+    click.echo(listing, err=True)
+    page = f"### fuzzfarm, plan: {counted(len(jobs), 'job')}\n\n{fence(listing)}\n"
+    return commands.matrix_json(jobs), page

@@ -17,10 +17,10 @@ from hypothesis.strategies import binary
 
 from fuzzfarm.harness.failures.failure import from_exception, quick_key
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.reports.bench.minimize_choices import minimize_choices
 from fuzzfarm.reports.bench.minimize_planted import TARGET
 from fuzzfarm.reports.bench.minimize_starts import SIZE_BYTES
 from fuzzfarm.reports.bench.minimize_truth import reader, shows
-from fuzzfarm.triage.minimize.formats.choices import minimize_choices
 
 Test = Callable[[bytes], bool]
 

@@ -8,27 +8,37 @@ import math
 import os
 import pathlib
 import shlex
+import sys
+import time
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 import click
 
 from fuzzfarm.harness.commands.options import help_texts
 from fuzzfarm.harness.commands.options.distributed_options import distributed_options
 from fuzzfarm.harness.commands.options.sandbox_option import sandbox_argument
+from fuzzfarm.harness.crashes.store import Crash, crashes
 from fuzzfarm.harness.planning.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.harness.support.home import Home, default_root, home_option, open_home, write_atomic
+from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.changes import comparing
+from fuzzfarm.reports.command import follow
+from fuzzfarm.reports.fold import LoggedRun
+from fuzzfarm.reports.journals import journals, read
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.budgets import shared_out
 from fuzzfarm.reports.nightly.jobs import NightlyJob, plan, settings
 from fuzzfarm.reports.nightly.limits import longest_minutes
-from fuzzfarm.reports.nightly.night import play
-from fuzzfarm.reports.nightly.results import tonight
+from fuzzfarm.reports.nightly.results import MISSING, JobResult, result, tonight
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+
+INTERRUPTED: Final = "interrupted"
+LEAST: Final = 0.2
+"""Fraction of its budget that a fuzzing job gets even when time is short, so every target runs."""
 
 
 @click.command("nightly", cls=GroupedOptions)
@@ -231,3 +241,53 @@ def _line(job: NightlyJob) -> str:
     note = "  (report only)" if job.is_report_only else ""
     reason = f"  ({job.reason})" if job.reason else ""
     return f"{job.name:24} {time:14} {job.text}{note}{reason}{needs}"
+
+
+def play(
+    jobs: Sequence[NightlyJob], home: Home, total_minutes: float, options: Sequence[str] = ()
+) -> list[JobResult]:
+    """Run the jobs and return their results. The output of each run goes to stderr.
+
+    Suites run first, because their duration is unknown. The fuzzing jobs share the remaining time.
+    After a signal, the current job shuts down cleanly and no further job starts.
+    `options` are passed to each `fuzz run`.
+    """
+    end_s = time.monotonic() + total_minutes * 60
+    ordered = sorted(jobs, key=lambda job: job.minutes is not None)
+    finished: list[tuple[NightlyJob, LoggedRun | str]] = []
+    for done, job in enumerate(ordered):
+        planned = sum(other.minutes or 0.0 for other in ordered[done:])
+        left = (end_s - time.monotonic()) / 60 * job.minutes / planned if job.minutes else 0.0
+        timed = shared(job, left)
+        finished.append(
+            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, options))
+        )
+    # Crashes from the first jobs may have been merged while the later jobs ran.
+    found = any(isinstance(run, LoggedRun) and run.crashes for _, run in finished)
+    aliases = Aliases(one for one in (crashes(home) if found else ()) if isinstance(one, Crash))
+    return [
+        result(job, aliases.follow(run))
+        if isinstance(run, LoggedRun)
+        else JobResult(job, MISSING, run)
+        for job, run in finished
+    ]
+
+
+def shared(job: NightlyJob, left_minutes: float) -> NightlyJob:
+    """Return the job with its budget cut to `left_minutes`, but not below `LEAST` of that
+    budget."""
+    if job.minutes is None:
+        return job
+    minutes = min(job.minutes, max(left_minutes, LEAST * job.minutes))
+    return dataclasses.replace(job, minutes=minutes)
+
+
+def _run_job(job: NightlyJob, home: Home, options: Sequence[str]) -> LoggedRun | str:
+    """Run a job, and return its `LoggedRun`, or an error message if it wrote no event log."""
+    sys.stderr.write(f"== {job.name}: {job.text}\n")
+    sys.stderr.flush()
+    before = journals(home).keys()
+    budget = () if job.minutes is None else ("--minutes", f"{job.minutes:g}")
+    _, last = follow("fuzz", "run", *job.arguments, *budget, "--home", str(home.root), *options)
+    new = journals(home).keys() - before
+    return read(home, max(new)) if new else INTERRUPTED if signals.received() else last

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from click.testing import CliRunner
 
-from fuzzfarm.reports.bench.choices import race, ranks, verdicts
+from fuzzfarm.reports.bench.choices import race, verdicts
 from fuzzfarm.reports.bench.choices.cases import CASES, Case, case_named, replace
 from fuzzfarm.reports.bench.choices.examples import show
 from fuzzfarm.reports.bench.choices.planted import planted_named
@@ -119,8 +119,8 @@ def test_an_injection_that_matches_no_source_is_rejected(tmp_path: pathlib.Path)
 )
 def test_p_values_match_the_tables(one: list[float], other: list[float], expected: float) -> None:
     """The p-values are exact, two-sided and symmetric in the samples."""
-    assert ranks.chance(one, other) == pytest.approx(expected)
-    assert ranks.chance(other, one) == pytest.approx(expected)
+    assert verdicts.chance_of_u(one, other) == pytest.approx(expected)
+    assert verdicts.chance_of_u(other, one) == pytest.approx(expected)
 
 
 @pytest.mark.parametrize(
@@ -132,8 +132,8 @@ def test_critical_values_are_those_of_the_table_for_five_percent(
     """The critical value is the largest U that is significant in a two-sided test."""
     for u in (critical, critical + 1):
         one, other = samples_with(u, *sizes)
-        assert ranks.u_of(one, other) == u
-        assert (ranks.chance(one, other) <= 0.05) == (u == critical)
+        assert verdicts.u_of(one, other) == u
+        assert (verdicts.chance_of_u(one, other) <= 0.05) == (u == critical)
 
 
 def samples_with(u: int, few: int, many: int) -> tuple[list[float], list[float]]:

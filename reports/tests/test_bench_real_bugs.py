@@ -8,10 +8,9 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, download_settings
 from fuzzfarm.reports.bench.real_bugs import catalog, outcomes, table
-from fuzzfarm.reports.bench.real_bugs.checkouts import Checkout, undone
 from fuzzfarm.reports.bench.real_bugs.outcomes import Outcome
 from fuzzfarm.reports.bench.real_bugs.releases import Cache
-from fuzzfarm.reports.bench.real_bugs.steps import Result
+from fuzzfarm.reports.bench.real_bugs.steps import Checkout, Result, undone
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 

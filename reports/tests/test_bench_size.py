@@ -11,8 +11,7 @@ from click.testing import CliRunner
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.cause_groups import groups, traces
-from fuzzfarm.harness.crashes.cause_groups.fixes import contradict
-from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
+from fuzzfarm.harness.crashes.cause_groups.groups import contradict, groups_of
 from fuzzfarm.harness.crashes.cause_groups.tests.test_grouping import raised, refusal
 from fuzzfarm.harness.crashes.crash import Bisection
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Ungrouped
@@ -20,7 +19,6 @@ from fuzzfarm.harness.output.group_description import of_run
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.aliases import Aliases
-from fuzzfarm.reports.bench import size_data
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.reports.markdown import markdown
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
@@ -35,7 +33,7 @@ SIZES = (24, 96)
 def homes(tmp_path_factory):
     made = {size: open_home(tmp_path_factory.mktemp("state")) for size in SIZES}
     for size, home in made.items():
-        size_data.write_state(home, size)
+        size.write_state(home, size)
     return made
 
 

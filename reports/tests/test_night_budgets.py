@@ -8,7 +8,7 @@ from click.testing import CliRunner
 from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.corpora.tests.histories import entry, history_of, saturated
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.reports.action import matrix
+from fuzzfarm.reports.action import dispatch
 from fuzzfarm.reports.action.action_inputs import read
 from fuzzfarm.reports.action.saved_corpus import save_histories
 from fuzzfarm.reports.bench.commands import nights
@@ -62,7 +62,7 @@ def test_the_plan_of_the_action_uses_the_saved_histories(budgets, tmp_path):
     budgets(saturated(job=OLD))
     inputs = read({"RUNNER_TEMP": str(tmp_path / "runner"), "FUZZFARM_MODE": "plan"})
     save_histories(Home(tmp_path / "home"), inputs.kept)
-    jobs, page = matrix.plan(inputs)
+    jobs, page = dispatch.plan_matrix(inputs)
     assert [job["minutes"] for job in json.loads(jobs)["include"]] == [1, 9]
     assert "resp:parse  (saturated)" in page
 

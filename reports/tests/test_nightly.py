@@ -20,8 +20,8 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.reports.fold import fold
 from fuzzfarm.reports.nightly import table
+from fuzzfarm.reports.nightly.commands import shared
 from fuzzfarm.reports.nightly.jobs import NightlyJob, NightlySettings, plan, settings
-from fuzzfarm.reports.nightly.night import shared
 from fuzzfarm.reports.nightly.results import FAILED, MISSING, PASSED, result
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError

@@ -6,7 +6,7 @@ Crash IDs are made from those phrases, so they must never change. This table wor
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.phrases import replace_phrases
@@ -55,6 +55,6 @@ PHRASES: Final = {
 """Maps a phrase of a crash key to the words that a report shows."""
 
 
-def reworded(key: str, detail: str = "", **values: object) -> Violation:
+def reworded(key: str, detail: str = "", **values: Any) -> Violation:
     """Return a violation with this crash key. `values` may hold `expected` and `actual`."""
     return Violation(replace_phrases(key, PHRASES), detail, key=key, **values)

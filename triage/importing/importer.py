@@ -2,29 +2,49 @@
 
 from __future__ import annotations
 
+import base64
+import binascii
 import contextlib
 import dataclasses
+import hashlib
 import pathlib
+import re
 import shlex
 from collections.abc import Iterable
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.cause_groups import traces
-from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
+from fuzzfarm.harness.crashes.crash import (
+    AS,
+    REPORT_PACKAGE,
+    REPORT_TARGET,
+    Crash,
+    Occurrence,
+    Seen,
+    of,
+)
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import DamagedCrash, advice, bring_up_to_date, crashes, join
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replay_cases import occurrence, replaying
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import BrokenCheckError
-from fuzzfarm.triage.importing import logs, stored
+from fuzzfarm.triage.importing import stored
 from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import Budget, ImportedFile, RefusedError, SkippedItem
 from fuzzfarm.triage.importing.inputs import crash_of, run_of
 from fuzzfarm.triage.importing.names import SourceFiles, is_input, marks_artifact, sort
 from fuzzfarm.triage.importing.sources import opened
+from fuzzfarm.triage.tracebacks.files import end
+
+LOG_SUFFIXES = (".log", ".txt", ".out", ".err")
+"""The suffixes of the files in a folder or an archive that are searched for a report."""
+
+_INPUT = re.compile(r"\bBase64: ([A-Za-z0-9+/]*=*)")
 
 
 @dataclasses.dataclass(slots=True)
@@ -81,7 +101,7 @@ class CrashImporter:
         self._unpacker = Unpacker(scratch, budget)
         self._rulings: dict[str, Rulings] = {}
         self._inputs: list[ImportedFile] = []
-        self._reports: list[logs.LoggedFailure] = []
+        self._reports: list[LoggedFailure] = []
         self._up_to_date = False
         """Whether the stored crashes have been migrated to the current fingerprint version."""
 
@@ -111,7 +131,7 @@ class CrashImporter:
             self._inputs.append(entry)
         elif self._exported(entry):
             return
-        elif (report := logs.report_in(entry)) and (report.failure.tool or not as_input):
+        elif (report := report_in(entry)) and (report.failure.tool or not as_input):
             self._take_report(report, as_input)
         elif as_input:
             self._inputs.append(entry)
@@ -126,17 +146,17 @@ class CrashImporter:
 
     def _take_logs(self, entries: Iterable[ImportedFile], has_job: bool) -> bool:
         """Take the native reports among the files, and return whether there were any."""
-        found = (logs.report_in(it) for it in entries if it.name.endswith(logs.SUFFIXES))
+        found = (report_in(it) for it in entries if it.name.endswith(LOG_SUFFIXES))
         reports = [report for report in found if report and report.failure.tool]
         for report in reports:
             self._take_report(report, has_job)
         return bool(reports)
 
-    def _take_report(self, report: logs.LoggedFailure, has_job: bool) -> None:
+    def _take_report(self, report: LoggedFailure, has_job: bool) -> None:
         if has_job:
             self._reports.append(report)
         else:
-            self._merged(logs.crash_of_report(report))
+            self._merged(crash_of_report(report))
 
     def _take_found(self, found: SourceFiles) -> bool:
         """Merge or queue the classified files, and return whether there were any."""
@@ -191,7 +211,7 @@ class CrashImporter:
             for report in self._reports:
                 self._replay_report(job, replayer, report)
 
-    def _replay_report(self, job: Job, replayer: Replayer, report: logs.LoggedFailure) -> None:
+    def _replay_report(self, job: Job, replayer: Replayer, report: LoggedFailure) -> None:
         """Store a report as a crash of the job if its input fails, and otherwise on its own.
 
         A report of a crash that the job already has is not stored.
@@ -211,7 +231,7 @@ class CrashImporter:
         if known := next((it for it in stored_crashes if name in (it.id, *it.aliases)), None):
             self.account.report(known.id)
         else:
-            self._merged(logs.crash_of_report(report))
+            self._merged(crash_of_report(report))
 
     @property
     def waiting(self) -> list[ImportedFile]:
@@ -265,3 +285,53 @@ def _covers(seen: Seen, time_s: float) -> bool:
 def _is_home(source: pathlib.Path) -> bool:
     """Return whether the path is a state directory, even an empty one."""
     return (source / "crashes").is_dir()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LoggedFailure:
+    """The last failure in a log. `data` is the input, which libFuzzer prints if it is short."""
+
+    entry: ImportedFile
+    failure: Failure
+    data: bytes | None
+    run: str
+
+
+def report_in(entry: ImportedFile) -> LoggedFailure | None:
+    """Return the report in a file, or None if the file has none or cannot be read."""
+    try:
+        text = end(entry.path)
+    except OSError:
+        return None
+    failure = read(text)
+    if failure is None:
+        return None
+    digest = hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()
+    # An input before the last summary line belongs to an earlier failure.
+    data = _input(text.rpartition("SUMMARY: ")[2])
+    return LoggedFailure(entry, failure, data, f"import-{digest[:12]}")
+
+
+def _input(text: str) -> bytes | None:
+    found = _INPUT.search(text)
+    try:
+        return base64.b64decode(found[1]) if found else None
+    except binascii.Error:  # the log is cut off
+        return None
+
+
+def crash_of_report(report: LoggedFailure) -> Crash:
+    """Return the crash of a report that belongs to no target, so that it cannot be replayed."""
+    seen = Occurrence(
+        target=REPORT_TARGET,
+        check="log",
+        subject=REPORT_PACKAGE,
+        package=REPORT_PACKAGE,
+        subject_version=None,
+        failure=report.failure,
+        own=(),
+        data=report.data or b"",
+        run=report.run,
+        time_s=report.entry.time_s,
+    )
+    return of(seen)

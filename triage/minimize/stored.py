@@ -30,12 +30,13 @@ from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import exact_line
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.harness.support.home import Home, write_atomic
+from fuzzfarm.harness.workers.protocol.case_log import CaseRequest
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.triage.minimize.causes import with_same_cause
 from fuzzfarm.triage.minimize.jobs import (
     MinimizeOptions,
     MinimizeProgress,
@@ -44,7 +45,6 @@ from fuzzfarm.triage.minimize.jobs import (
     format_of,
     minimize_job,
 )
-from fuzzfarm.triage.minimize.leaks import minimize_leak
 from fuzzfarm.triage.verification import verify
 
 ORIGINAL = "original"
@@ -240,3 +240,49 @@ def _read(path: pathlib.Path) -> bytes | None:
         return path.read_bytes()
     except OSError:
         return None
+
+
+def with_same_cause(job: Job, crash: Crash, result: MinimizeResult) -> MinimizeResult:
+    """Add the stored cause to a result, or restore the example if the result has another."""
+    before, after = crash.example.failure, result.failure
+    if not result.failed or before.case is None or after is None or after.case is None:
+        return result
+    cause = before.case.cause
+    if result.data != crash.data and _has_slipped(job, crash, result.data):
+        return dataclasses.replace(result, data=crash.data, failure=before, has_slipped=True)
+    after = dataclasses.replace(after, case=dataclasses.replace(after.case, cause=cause))
+    return dataclasses.replace(result, failure=after)
+
+
+def _has_slipped(job: Job, crash: Crash, smaller: bytes) -> bool:
+    """Return whether an input misses a suspected line, or gains one of another example."""
+    failures = (crash.example.failure, *(sample.failure for sample in crash.other_cases))
+    causes = (failure.case.cause if failure and failure.case else None for failure in failures)
+    own, *others = (set(cause.key if cause else ()) for cause in causes)
+    suspected = own.union(*others)
+    if not suspected:
+        return False
+    request = CaseRequest(traced=sorted({file for file, _ in suspected}))
+    with replay_cases.examining(job) as replayer:
+        logs = [replayer.examine(data, request).log for data in (crash.data, smaller)]
+    old, new = (suspected.intersection(log.executed if log else ()) for log in logs)
+    return bool((old & own) - new or new - old)
+
+
+def minimize_leak(home: Home, job: Job, crash: Crash, fingerprint: str) -> MinimizeResult:
+    """Probe the leak once, and keep the single input that the probe finds sufficient."""
+    began_s = time.monotonic()
+    with replaying(home, job) as replays:
+        outcome = replays.run(crash.data)
+    failed = outcome.fingerprint == fingerprint
+    return MinimizeResult(
+        data=outcome.smaller if failed and outcome.smaller else crash.data,
+        original_bytes=len(crash.data),
+        fingerprint=fingerprint,
+        failure=outcome.failure,
+        failed=int(failed),
+        tries=1,
+        complete=True,
+        executions=1,
+        seconds=time.monotonic() - began_s,
+    )

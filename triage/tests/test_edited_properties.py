@@ -17,8 +17,8 @@ from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.stored_choices import choices_to_bytes
-from fuzzfarm.triage.minimize.causes import with_same_cause
 from fuzzfarm.triage.minimize.jobs import MinimizeResult
+from fuzzfarm.triage.minimize.stored import with_same_cause
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("anyio_and_fakefs")]
 

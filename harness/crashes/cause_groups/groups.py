@@ -11,19 +11,19 @@ import collections
 import contextlib
 import dataclasses
 import heapq
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
+
+from packaging.version import Version
 
 from fuzzfarm.harness.crashes import rulings, subject_identity
 from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
-from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids, sharing
 from fuzzfarm.harness.crashes.cause_groups.cores import same_core
 from fuzzfarm.harness.crashes.cause_groups.demonstrated import has_fields, same_demonstration
 from fuzzfarm.harness.crashes.cause_groups.differences import same_difference
-from fuzzfarm.harness.crashes.cause_groups.fixes import Fix, contradict, fix_of, same_fix
-from fuzzfarm.harness.crashes.cause_groups.kinds import within_kinds
-from fuzzfarm.harness.crashes.cause_groups.locations import same_location
+from fuzzfarm.harness.crashes.cause_groups.locations import same_location, site_of
 from fuzzfarm.harness.crashes.cause_groups.severity import (
     SEVERITIES,
     Harm,
@@ -39,7 +39,10 @@ from fuzzfarm.harness.crashes.cause_groups.suspects import (
     suspicious,
 )
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.lifecycle import is_local, version_key
 from fuzzfarm.harness.crashes.rulings import Rulings
+from fuzzfarm.harness.failures import databases
+from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.spectra import Spectrum
 from fuzzfarm.targets.discovery.registry import discover
@@ -47,6 +50,9 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import doubts
 
+_OF_LINES: Final = (Basis.STATEMENT, Basis.LINE_NUMBER, Basis.CALL, Basis.RARE_FEATURE)
+_RELEASES: Final = "package "
+"""The start of the name of a bisection of released versions."""
 __all__ = ["SEVERITIES", "Group", "SuspiciousLine", "groups_of"]
 
 MAX_SENTENCE: Final = 300
@@ -232,3 +238,93 @@ def _relative(members: frozenset[str], clues: Sequence[Clue]) -> Relative | None
     wider = (clue for clue in clues if clue.weight and not clue.crashes <= members)
     best = max(wider, key=lambda clue: clue.weight, default=None)
     return Relative(min(best.crashes - members), best.basis) if best else None
+
+
+class Fix(NamedTuple):
+    """The known facts about the fix of a crash."""
+
+    last_bad: Version | None
+    first_good: Version | None
+    """The first release after `last_bad` in which the input is known to pass."""
+    exact: tuple[tuple[str, str], ...]
+    """The fixing version or commit in each history that a bisection has searched."""
+
+
+def fix_of(crash: Crash) -> Fix:
+    """Return the facts about the fix of a crash."""
+    trials = [it for it in crash.trials.values() if it.version and not is_local(it.source)]
+    releases = [it for name, it in crash.bisections.items() if name.startswith(_RELEASES)]
+    bad = [*crash.versions, *(it.version for it in trials if it.failed)]
+    bad += [it.last_bad for it in releases]
+    last_bad = max(map(version_key, filter(None, bad)), default=None)
+    good = [it.first_fixed for it in releases]
+    if crash.state == "fixed":
+        good += [it.version for it in trials if not it.failed]
+    later = [it for it in map(version_key, filter(None, good)) if last_bad and it > last_bad]
+    exact = tuple(
+        (history, it.first_fixed)
+        for history, it in crash.bisections.items()
+        if it.first_fixed and not it.skipped
+    )
+    return Fix(last_bad, min(later, default=None), exact)
+
+
+def contradict(one: Fix, other: Fix) -> bool:
+    """Return whether two crashes had different fixes, so that they cannot have one cause."""
+    for early, late in ((one, other), (other, one)):
+        if early.first_good and late.last_bad and early.first_good <= late.last_bad:
+            return True
+    theirs = dict(other.exact)
+    return any(theirs.get(history, fixed) != fixed for history, fixed in one.exact)
+
+
+def same_fix(crashes: Sequence[Crash]) -> Iterator[Clue]:
+    """Yield the clues from fixing versions.
+
+    One release fixes many bugs, so it joins only crashes of one function. A commit needs no more.
+    """
+    bisected = [crash for crash in crashes if crash.bisections]
+    for fact, members in sharing(bisected, _specific_facts):
+        yield Clue(ids(members), fact, Basis.FIX)
+    for version, members in sharing(bisected, _releases):
+        yield Clue(ids(members), f"were fixed in version {version}", Basis.RELEASE)
+
+
+def _releases(crash: Crash) -> list[str]:
+    return [fixed for history, fixed in fix_of(crash).exact if history.startswith(_RELEASES)]
+
+
+def _specific_facts(crash: Crash) -> Iterator[str]:
+    for history, fixed in fix_of(crash).exact:
+        if not history.startswith(_RELEASES):
+            yield f"were fixed by commit {fixed[:12]}"
+        elif site := site_of(crash):
+            yield f"begin in {site.place}, and were fixed in version {fixed}"
+
+
+def kind_of(crash: Crash) -> str:
+    """Return the kind of bug that a crash shows, whichever way its check has reported it."""
+    if crash.kind not in ("exception", "oracle"):
+        return crash.kind
+    failure = crash.example.failure
+    if crash.kind == "oracle" and site_of(crash) is None:
+        return "wrong answer"
+    is_of_query = any(databases.is_malformed_query(link) for link in links(failure))
+    return "malformed query" if is_of_query else "exception"
+
+
+def within_kinds(clues: Iterable[Clue], crashes: Sequence[Crash]) -> Iterator[Clue]:
+    """Yield the clues, with each one about a line divided by the kinds of its crashes."""
+    by_id = {crash.id: crash for crash in crashes}
+    kinds: dict[str, str] = {}
+    for clue in clues:
+        if clue.basis not in _OF_LINES:
+            yield clue
+            continue
+        parts: dict[str, set[str]] = collections.defaultdict(set)
+        for name in sorted(clue.crashes):
+            if name not in kinds:
+                kinds[name] = kind_of(by_id[name])
+            parts[kinds[name]].add(name)
+        for names in parts.values():
+            yield dataclasses.replace(clue, crashes=frozenset(names))

@@ -3,7 +3,7 @@
 import dataclasses
 import json
 
-from fuzzfarm.harness.crashes.old_evidence import with_evidence
+from fuzzfarm.harness.crashes.folder import with_evidence
 from fuzzfarm.harness.failures.failure import from_exception, from_record, to_record
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.targets.support.secrets import masking

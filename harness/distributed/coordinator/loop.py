@@ -15,6 +15,9 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from fuzzfarm.harness.corpora import priorities
+from fuzzfarm.harness.corpora.corpora import Corpora
+from fuzzfarm.harness.corpora.priorities import Standing
 from fuzzfarm.harness.distributed.coordinator.job_board import JobBoard, Work
 from fuzzfarm.harness.distributed.coordinator.nodes import Nodes, NoReplyError, SchedulerLostError
 from fuzzfarm.harness.distributed.coordinator.roster import (
@@ -24,7 +27,6 @@ from fuzzfarm.harness.distributed.coordinator.roster import (
     Stay,
     Surveyed,
 )
-from fuzzfarm.harness.distributed.coordinator.weights import factors_of
 from fuzzfarm.harness.distributed.messages import (
     SLICE_S,
     NodeError,
@@ -45,6 +47,8 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Stop
+from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.runs.job_history import JobHistory
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.targets.discovery.requirements import EVERYTHING
@@ -379,3 +383,18 @@ class Coordinator:
 
     def _envelope(self, event: Event) -> Envelope:
         return Envelope(self._options.run, time.time(), None, event)
+
+
+# The shares stay fixed during the run. Nodes report no states, so a state machine in a pytest suite
+# does not raise the evidence that saturation needs.
+def factors_of(plan: Plan) -> list[float]:
+    """Return the factor for the weight of each job, of which the greatest is 1."""
+    if plan.options.executions is not None:
+        return [1.0] * len(plan.jobs)
+    corpora, standings = Corpora(plan.home, plan.options.run), []
+    for job in plan.jobs:
+        history = JobHistory(job, corpora.of(job))
+        state = priorities.planned_yield(history.earlier, history.change)
+        standings.append(Standing(state, history.change, job.selected.check.weight))
+    factors = priorities.factors(standings)
+    return [factor / max(factors) for factor in factors]

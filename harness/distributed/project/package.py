@@ -12,15 +12,32 @@ import hashlib
 import os
 import pathlib
 import stat
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import IO, Final
 
-from fuzzfarm.harness.distributed.project import listing
-from fuzzfarm.harness.distributed.project.secret_files import Detector
-from fuzzfarm.harness.distributed.settings import TABLE, DistributedSettings
-from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.foreign_folders import is_environment
+from pathspec import GitIgnoreSpec
 
+from fuzzfarm.harness.distributed.settings import TABLE, DistributedSettings
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.foreign_folders import is_cache, is_environment
+from fuzzfarm.targets.support.secrets import masking, secret_detector, secret_spellings
+from fuzzfarm.targets.support.secrets.secret_sources import IN_SETTINGS
+
+_CODE: Final = (".py", ".pyi", ".go", ".rs", ".c", ".h", ".cc", ".cpp", "pyproject.toml", ".lock")
+"""The files that a node needs, and in which a URL with a password is usually an example."""
+NEVER_SENT: Final = frozenset((".git", ".hg", ".svn", ".jj", ".fuzz", "__pycache__"))
+"""The names of the files and folders that are not sent, whatever the settings are."""
+_CACHES: Final = (
+    ".hypothesis/",
+    ".pytest_cache/",
+    ".mypy_cache/",
+    ".ruff_cache/",
+    ".tox/",
+    ".nox/",
+    "node_modules/",
+)
+_Rules = tuple[tuple[pathlib.Path, GitIgnoreSpec], ...]
 PIECE_BYTES: Final = 1 << 20
 _NAMED: Final = 8
 """The number of withheld files that a message names."""
@@ -71,14 +88,14 @@ class Package:
         self.withheld: dict[pathlib.Path, str] = {}
         self._pieces, self._settings, self._home = pieces, settings, home.resolve()
         self._detector = Detector(keys)
-        self._excluded = listing.patterns(settings.exclude, f"exclude in [{TABLE}]")
+        self._excluded = ignore_patterns(settings.exclude, f"exclude in [{TABLE}]")
         self._allowed = {absolute(settings.folder / text) for text in settings.include}
         self._chosen: dict[pathlib.Path, int] = {}
         self._is_private = functools.cache(self._is_private_folder)
 
     def add_project(self, root: pathlib.Path) -> None:
         """Choose the files of a project that are neither ignored nor excluded."""
-        self._add_all(listing.project_files(root), root)
+        self._add_all(project_files(root), root)
 
     def add_included(self) -> None:
         """Choose the files that `include` names. Raise FarmError if an entry matches nothing."""
@@ -97,8 +114,8 @@ class Package:
         if any(str(it) in self.links for it in (path, *path.parents)):
             path = path.resolve()
         if path.is_dir():
-            self._add_all(listing.all_files(path), path, is_needed=True)
-        elif path.is_file() and listing.NEVER.isdisjoint(path.parts[-2:]):
+            self._add_all(all_files(path), path, is_needed=True)
+        elif path.is_file() and NEVER_SENT.isdisjoint(path.parts[-2:]):
             self._chosen[path] = path.stat().st_size
 
     def read(self) -> None:
@@ -135,7 +152,7 @@ class Package:
         # A run may name a folder in the state directory, such as a corpus.
         is_in_home = is_needed and root.resolve().is_relative_to(self._home)
         for path in paths:
-            if path.name in listing.NEVER or self._is_excluded(path):
+            if path.name in NEVER_SENT or self._is_excluded(path):
                 continue
             if not is_in_home and self._is_private(path.parent, root):
                 continue
@@ -161,7 +178,7 @@ class Package:
         """Return whether a folder is part of a state directory, a repository or an environment."""
         if folder == root:
             return False
-        if folder.name in listing.NEVER or is_environment(folder):
+        if folder.name in NEVER_SENT or is_environment(folder):
             return True
         is_home = all((folder / name).is_dir() for name in ("crashes", "runs", "set-aside"))
         return is_home or folder.resolve() == self._home or self._is_private(folder.parent, root)
@@ -188,3 +205,126 @@ def absolute(path: str | os.PathLike[str]) -> pathlib.Path:
 def _top(path: pathlib.Path, root: pathlib.Path) -> str:
     parts: Sequence[str] = path.relative_to(root).parts if path.is_relative_to(root) else ()
     return parts[0] if parts else str(path.parent)
+
+
+def project_files(root: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Yield the files and symbolic links below a folder that are not ignored."""
+    names = _known_to_git(root)
+    if not names:  # the folder has no repository, or the repository around it ignores it
+        yield from _walk(root, ((root, ignore_patterns(_CACHES, "")), *_inherited(root)))
+        return
+    for path in (root / name for name in names):
+        if path.is_dir() and not path.is_symlink():  # a submodule or a nested repository
+            yield from project_files(path)
+        elif os.path.lexists(path):
+            yield path
+
+
+def all_files(folder: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Yield the files and symbolic links below a folder, including the ignored ones."""
+    return _walk(folder, None)
+
+
+def ignore_patterns(lines: Iterable[str], source: object) -> GitIgnoreSpec:
+    """Parse patterns as in `.gitignore`. Raise FarmError, which names `source`, for a bad one."""
+    try:
+        return GitIgnoreSpec.from_lines(lines)
+    except ValueError as error:
+        raise FarmError(f"{source}: {one_line(error)}: correct the pattern") from error
+
+
+def _known_to_git(root: pathlib.Path) -> list[str]:
+    """Return the tracked files and the untracked ones that are not ignored; none without git."""
+    try:
+        names = git.unignored_files(root)
+    except git.GitTimeoutError:
+        raise FarmError(
+            f"git did not list {root} within {git.LIMIT_S:.0f} s: ignore its large folders"
+        ) from None
+    except git.GitError:
+        return []
+    return sorted(set(names) - {".", "./"})  # a submodule without a checkout lists itself
+
+
+def _inherited(root: pathlib.Path) -> _Rules:
+    """Return the rules that a repository has for a folder, unless they ignore all of it."""
+    folders = [root, *root.parents]
+    top = next((it for it in folders if os.path.lexists(it / ".git")), root)
+    above = reversed(folders[1 : folders.index(top) + 1])
+    rules = _read(top, ".git/info/exclude") + tuple(it for one in above for it in _read(one))
+    return () if root != top and _is_ignored(root, "/", rules) else rules
+
+
+def _read(folder: pathlib.Path, name: str = ".gitignore") -> _Rules:
+    file = folder / name
+    if not file.is_file():
+        return ()
+    return ((folder, ignore_patterns(file.read_text("utf-8-sig", "replace").splitlines(), file)),)
+
+
+def _is_ignored(path: pathlib.Path, suffix: str, rules: _Rules) -> bool:
+    verdicts = (
+        spec.check_file(f"{path.relative_to(folder)}{suffix}").include
+        for folder, spec in reversed(rules)
+    )
+    return next((it for it in verdicts if it is not None), False)
+
+
+def _walk(root: pathlib.Path, rules: _Rules | None) -> Iterator[pathlib.Path]:
+    pending = [(root, rules)]
+    while pending:
+        folder, rules = pending.pop()
+        rules = None if rules is None else rules + _read(folder)
+        for path in sorted(folder.iterdir()):
+            is_folder = path.is_dir() and not path.is_symlink()
+            if path.name in NEVER_SENT or _is_ignored(path, "/" * is_folder, rules or ()):
+                continue
+            if not is_folder:
+                yield path
+            elif os.access(path, os.R_OK | os.X_OK) and not is_environment(path):
+                is_left_out = rules is not None and is_cache(path)
+                if not is_left_out:
+                    pending.append((path, rules))
+
+
+class Detector:
+    """The rules for one run. `keys` are the files of the cluster's own TLS keys."""
+
+    def __init__(self, keys: Iterable[pathlib.Path] = ()) -> None:
+        self._masker = masking.current()
+        self._values = {
+            spelling.encode("utf-8", "surrogateescape"): name
+            for name, texts in self._masker.secrets.items()
+            if not name.endswith(IN_SETTINGS)  # a node needs the settings to start its servers
+            for text in texts
+            for spelling in secret_spellings.of(text)
+        }
+        self._keys = [key for it in keys if it.is_file() and (key := it.read_bytes().strip())]
+
+    def known_secret(self, data: bytes, *, is_allowed: bool = False) -> str:
+        """Name the secret of this command that the data contains, or return an empty string.
+
+        A file that the user has allowed may have any secret but those of the environment.
+        """
+        if any(key in data for key in self._keys):
+            return "the cluster's TLS key"
+        for value, name in self._values.items():
+            if is_allowed and name not in os.environ:
+                continue
+            # The masker knows that a short secret counts only as a whole word.
+            if value in data and (len(value) >= masking.WORD or self._is_masked(data, name)):
+                return f"the value of {name}"
+        return ""
+
+    def likely_secret(self, names: Collection[str], data: bytes) -> str:
+        """Name the kind of secret that a file appears to hold, or return an empty string."""
+        if any(map(secret_detector.is_secret_file, names)):
+            return "credentials"
+        if data.startswith(b"\x7fELF"):  # TLS libraries contain keys for their self-tests
+            return ""
+        if "pyproject.toml" in names:
+            return ""
+        return secret_detector.kind_in(data, with_urls=not any(it.endswith(_CODE) for it in names))
+
+    def _is_masked(self, data: bytes, variable: str) -> bool:
+        return any(it.variable == variable for it in self._masker.in_input(data))

@@ -17,7 +17,7 @@ from fuzzfarm.harness.distributed import messages
 from fuzzfarm.harness.distributed.messages import NodeError
 from fuzzfarm.harness.distributed.node import entry, isolation, steering
 from fuzzfarm.harness.distributed.tests.node_driver import Node
-from fuzzfarm.harness.runs.time_slices import Turns
+from fuzzfarm.harness.runs.slots import Turns
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.examples import CLEAN, SLOW
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, Farm, check_journal, pause, write_project

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.harness.distributed.project.secret_files import Detector
+from fuzzfarm.harness.distributed.project.package import Detector
 from fuzzfarm.targets.support.secrets import masking, secret_detector
 
 GITHUB = "ghp" + "_dummy1Aa2Bb3Cc4Dd5Ee6Ff7Gg8Hh9Ii0Jj1"

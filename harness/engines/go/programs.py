@@ -6,6 +6,7 @@ import collections
 import contextlib
 import hashlib
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -18,14 +19,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.external_program import ExternalProgram
-from fuzzfarm.harness.engines.go import launching, mirror, reports, scratch
+from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.interface import Command, Setting
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.harness.workers.protocol import messages
-from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, CorpusIndex
 from fuzzfarm.harness.workers.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.replay import CAVEATS
@@ -35,6 +36,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit import caveats, dictionaries
 
+_PREFIX: Final = "initial-"
 DEFER_S: Final = 3.0
 """The time at the start of a job in which slow inputs are postponed instead of awaited."""
 HOOKS_OFF: Final = (
@@ -165,7 +167,7 @@ class Fuzzer(_GoProgram):
     def arguments(self, spec: Spec) -> Sequence[str]:
         """Stage the initial inputs and the dictionary, and return the command for fuzzing."""
         self._spec = spec
-        self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
+        self._unmeasured = stage_inputs(spec, self._cache, everything=self.measures_all)
         words = source.words_in(pathlib.Path(self.settings.folder))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
         words = [word for word in words if not masking.current().in_input(word)]
@@ -292,7 +294,7 @@ class Fuzzer(_GoProgram):
     def _export(self) -> None:
         """Copy Go's new inputs to the farm's corpus. Go keeps reading its own copies."""
         with contextlib.suppress(OSError):  # the next call tries again
-            for name in scratch.found_in(self._cache) - self._exported:
+            for name in inputs_found_in(self._cache) - self._exported:
                 data = (self._cache / name).read_bytes()
                 sha256 = hashlib.sha256(data).hexdigest()
                 if sha256.startswith(name):  # otherwise Go is still writing it
@@ -327,3 +329,47 @@ class Measure(Fuzzer):
         if self.settings.has_hooks:
             return super().messages(line)
         raise FarmError(f"{self.function}: a corpus cannot be measured without the hooks for Go")
+
+
+def stage_inputs(
+    spec: Spec, cache: pathlib.Path, *, everything: bool
+) -> dict[str, tuple[str, bool]]:
+    """Put the initial inputs into Go's cache folder, named in the order in which they should run.
+
+    Unlike in `testdata`, Go ignores files there that do not fit the function's arguments. Return
+    the SHA-256 of each stored input, and whether it counts as needed, by its file's name.
+    """
+    cache.mkdir(parents=True)
+    stored: dict[str, tuple[str, bool]] = {}
+    seen = set(spec.deadly)
+    for data, is_needed in _initial(spec, everything=everything):
+        sha256 = hashlib.sha256(data).hexdigest()
+        if sha256 not in seen:
+            seen.add(sha256)
+            name = f"{_PREFIX}{len(seen):08d}"
+            (cache / name).write_bytes(data)
+            if is_needed is not None:
+                stored[name] = (sha256, is_needed)
+    return stored
+
+
+def inputs_found_in(cache: pathlib.Path) -> set[str]:
+    """Return the names of the inputs that Go has added to its cache folder."""
+    return {entry.name for entry in os.scandir(cache) if not entry.name.startswith(_PREFIX)}
+
+
+def _initial(spec: Spec, *, everything: bool) -> Iterator[tuple[bytes, bool | None]]:
+    """Yield each input, and whether it is needed, or None for a seed. Small inputs come first."""
+    seeds = [path for folder in spec.seeds for path in sorted(pathlib.Path(folder).glob("*"))]
+    for path in (*seeds, *map(pathlib.Path, spec.inputs)):
+        with contextlib.suppress(OSError):  # the supervisor has reported an unreadable seed
+            yield from ((data, None) for data in edited_files.readings(path.read_bytes()))
+    if not spec.store:
+        return
+    verdicts = CorpusIndex(pathlib.Path(spec.index)).news()
+    stored: list[tuple[bytes, bool]] = []
+    for path in pathlib.Path(spec.store).glob("[0-9a-f]" * 64):
+        if everything or verdicts.get(path.name) not in (IDLE, SPENT):
+            with contextlib.suppress(OSError):  # another run has pruned it
+                stored.append((path.read_bytes(), verdicts.get(path.name) == NEEDED))
+    yield from sorted(stored, key=lambda it: (not it[1], len(it[0]), it[0]))

@@ -7,17 +7,26 @@ import collections
 import itertools
 import re
 import shutil
-from collections.abc import Collection, Iterator, Sequence
-from typing import Final
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits
-from fuzzfarm.harness.engines.libfuzzer import block_flow
-from fuzzfarm.harness.engines.libfuzzer.block_flow import Instruction
 from fuzzfarm.harness.engines.libfuzzer.coverage_run import CoveredBinary
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import output_of, without_hashes
 from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.targets.support.errors import MissingError
 
+_LINE: Final = re.compile(r"^ *([0-9a-f]+):\s+(?:(?:notrack|bnd|repz) +)?(\S+)(.*)$", re.MULTILINE)
+_PADDING: Final = re.compile(r"nop\w*|int3|data16|cs|xchg(?= +%ax,%ax)")
+_JUMP: Final = re.compile(r"j\w+|br?|b\.\w+|[ct]bn?z")
+"""The jumps of x86-64 and AArch64."""
+_UNCONDITIONAL: Final = frozenset(("jmp", "jmpq", "b", "br"))
+_TARGET: Final = re.compile(r"(?:^|, )\s*(?:0x)?([0-9a-f]+) <")
+_END: Final = re.compile(
+    r"retq?\b|ud2|brk\b|.*<(?:abort|_?[eE]xit|__assert_fail|__cxa_(?:re)?throw|\w*longjmp\w*)[@>]"
+)
+_REPORT: Final = re.compile(r"<(?:__[am]san_(?:report|warning)|__stack_chk_fail|_Unwind_Resume)")
+"""The calls on paths without a counter that normally do not run."""
 _PIECE_BYTES: Final = 2 << 20
 """The amount of machine code that is examined at once, which bounds the memory for its text."""
 _GENERATED: Final = re.compile(r"\w+\.module_[cd]tor|_GLOBAL__sub_I_|__cxx_global_|__clang_call_")
@@ -36,7 +45,7 @@ def lines_of(module: CoveredBinary, reached: Collection[int]) -> list[FileHits]:
     for _, piece in itertools.groupby(_functions(module), lambda it: it.start // _PIECE_BYTES):
         ran, is_pinned = set[int](), dict[int, bool]()
         for code in _disassembled(module, [*piece]):
-            ran |= block_flow.executed(code, counters)
+            ran |= executed_instructions(code, counters)
             is_pinned |= {it.address: it.is_pinned or it.address in counters for it in code}
         for address, name, file, line in _frames(module, [*is_pinned]):
             count = int(address in ran)
@@ -68,7 +77,7 @@ def _disassembled(module: CoveredBinary, functions: Sequence[range]) -> Iterator
     objdump = _required(shutil.which("objdump") or shutil.which("llvm-objdump"), "objdump")
     bounds = f"--start-address={functions[0].start}", f"--stop-address={functions[-1].stop}"
     text = output_of(objdump, "-d", "--no-show-raw-insn", *bounds, module.path)
-    code = sorted(block_flow.instructions_in(text))
+    code = sorted(instructions_in(text))
     for function in functions:
         first, last = (bisect.bisect_left(code, (it,)) for it in (function.start, function.stop))
         yield code[first:last]
@@ -89,3 +98,88 @@ def _required(path: str | None, name: str) -> str:
             f"measuring a binary needs {name}, which is not on PATH: install binutils"
         )
     return path
+
+
+# SanitizerCoverage omits the counter of a block that the counters before or after it imply. Such
+# code ran if a path leads through it from a counter that was hit to another one, or to the
+# function's end.
+class Instruction(NamedTuple):
+    """One line of a disassembly."""
+
+    address: int
+    mnemonic: str
+    operands: str
+
+    @property
+    def is_pinned(self) -> bool:
+        """Whether it is a call or a jump, which the compiler cannot move to another branch."""
+        is_call = self.mnemonic.startswith(("call", "bl"))
+        return not _REPORT.search(self.operands) and (
+            is_call or bool(_JUMP.fullmatch(self.mnemonic))
+        )
+
+
+def instructions_in(disassembly: str) -> Iterator[Instruction]:
+    """Yield the instructions in the output of objdump, without the padding between blocks."""
+    for address, mnemonic, operands in (it.groups() for it in _LINE.finditer(disassembly)):
+        if not _PADDING.match(mnemonic + operands):
+            yield Instruction(int(address, 16), mnemonic, operands)
+
+
+def executed_instructions(code: Sequence[Instruction], counters: Mapping[int, bool]) -> set[int]:
+    """Return the addresses that ran. `counters` holds whether each counted block was hit."""
+    marks = {at: counters[it.address] for at, it in enumerate(code) if it.address in counters}
+    hit = [at for at, was_hit in marks.items() if was_hit]
+    if not hit:
+        return set()
+    successors, ends = _graph(code)
+    predecessors = collections.defaultdict[int, list[int]](list)
+    for at, targets in successors.items():
+        for target in targets:
+            predecessors[target].append(at)
+    missed = marks.keys() - hit
+    after = _reachable(hit, successors, missed)
+    before = _reachable([*hit, *ends], predecessors, missed)
+    # An input may have crashed before the next counter, so a block that was hit counts in full.
+    only = {at: it for at, it in successors.items() if len(it) == 1 == len(predecessors[it[0]])}
+    return {code[at].address for at in after & before | _reachable(hit, only, missed)}
+
+
+def _graph(code: Sequence[Instruction]) -> tuple[dict[int, list[int]], list[int]]:
+    """Return the successors of each instruction, and the instructions that leave the function."""
+    index = {it.address: at for at, it in enumerate(code)}
+    successors: dict[int, list[int]] = {at: [] for at in range(len(code))}
+    ends, indirect = [], []
+    for at, (_, mnemonic, operands) in enumerate(code):
+        if _REPORT.search(operands):
+            continue
+        if _END.match(mnemonic + operands) or at + 1 == len(code):
+            ends.append(at)
+        elif mnemonic not in _UNCONDITIONAL:
+            successors[at].append(at + 1)
+        if _JUMP.fullmatch(mnemonic):
+            target = _TARGET.search(operands)
+            if target is None:
+                indirect.append(at)
+            elif int(target[1], 16) in index:
+                successors[at].append(index[int(target[1], 16)])
+                ends = ends[:-1] if ends[-1:] == [at] else ends
+            else:
+                ends.append(at)
+    # The cases of a jump table are the blocks that nothing else leads to.
+    cases = successors.keys() - {0, *(it for targets in successors.values() for it in targets)}
+    for at in indirect:
+        successors[at] += cases
+    return successors, ends + (indirect if not cases else [])
+
+
+def _reachable(
+    starts: Iterable[int], edges: Mapping[int, Sequence[int]], barriers: set[int]
+) -> set[int]:
+    seen = set(starts) - barriers
+    waiting = [*seen]
+    while waiting:
+        new = set(edges.get(waiting.pop(), ())) - seen - barriers
+        seen |= new
+        waiting += new
+    return seen

@@ -7,24 +7,30 @@ briefly for further inputs, because starting it costs ten times as much as start
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
 import select
 import sys
+import textwrap
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
+from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.engine import FAILURE_FILE
 from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner, DoesNotStart
-from fuzzfarm.harness.failures.failure import to_record
+from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Begun, Ended
 from fuzzfarm.harness.workers.protocol.spec import PASSED, UNLOADABLE, Spec
 
+VARIABLE: Final = "RUST_LIBFUZZER_DEBUG_PATH"
+"""With this variable, libfuzzer-sys writes the input's `Debug` form to a file and runs nothing."""
+_LIMIT_S: Final = 2.0
+_MOST_BYTES: Final = 4000
 IDLE_S: Final = 5.0
 """The time after which a process without a request exits, and frees its symbolizer's memory."""
 
@@ -70,7 +76,7 @@ def _replay(
         raise
     if failure is None:
         return 0
-    failure = typed_input.added_to(failure, data, binary, runner, folder)
+    failure = with_typed_input(failure, data, binary, runner, folder)
     (folder / FAILURE_FILE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
     return 1
 
@@ -105,3 +111,28 @@ def _passing(
 def main(arguments: list[str]) -> int:
     """Replay the input of the specification file that is the only argument."""
     return driver.main(arguments, _serve)
+
+
+def with_typed_input(
+    failure: Failure, data: bytes, binary: Binary, runner: BinaryRunner, folder: pathlib.Path
+) -> Failure:
+    """Return the failure with the typed input after its report, if the target has one."""
+    if not binary.elf.mentions(VARIABLE.encode()):
+        return failure
+    path, usual = folder / "typed-input", binary.variables
+    path.unlink(missing_ok=True)
+    binary.variables = {**usual, VARIABLE: str(path)}
+    try:
+        runner.run(data, _LIMIT_S, leaks=False)
+        with path.open("rb") as file:
+            value = file.read(_MOST_BYTES).decode(errors="replace").strip()
+            rest = " …" if file.read(1) else ""
+    except OSError:  # making the value is what fails
+        return failure
+    finally:
+        binary.variables = usual
+    # A target that takes bytes prints them as a list, which adds nothing to the hex dump.
+    if not value or str(list(data[:_MOST_BYTES])).startswith(value):
+        return failure
+    shown = textwrap.indent(value + rest, "    ")
+    return dataclasses.replace(failure, text=f"{failure.text.rstrip()}\n\ntyped input:\n{shown}\n")

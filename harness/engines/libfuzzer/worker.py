@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import math
 import os
 import pathlib
@@ -12,7 +13,7 @@ import signal
 import time
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
+from fuzzfarm.harness.engines.libfuzzer import driver, measure, preload
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import PrivateCorpus
 from fuzzfarm.harness.engines.libfuzzer.occurrences import BinaryFailures
@@ -23,14 +24,20 @@ from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, BinaryRunner, D
 from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Measured, Progress
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import waits
+from fuzzfarm.targets.toolkit import dictionaries
 from fuzzfarm.targets.toolkit.binaries.companions import SEARCH_FLAGS
+from fuzzfarm.targets.toolkit.binaries.constants import short_constants, strings
 
+MAX_WORDS: Final = 300
+_LONGEST_BYTES: Final = 64
+"""The length of the longest word that libFuzzer accepts."""
 FOLLOW_S: Final = 0.1
 """The interval at which the fuzzing process is examined."""
 EXCHANGE_S: Final = 1.0
@@ -73,7 +80,7 @@ class _Worker:
         self._occurrences = BinaryFailures(self._folder, channel, is_thorough=spec.deterministic)
         self._verdicts = Verdicts(binary, self._runner, self._occurrences)
         self._shared = Shared(binary.check.max_size_bytes)
-        self._dictionary = words.dictionary(spec, binary)
+        self._dictionary = dictionary_of(spec, binary)
         self._session: BinarySession | None = None
         self._events = collections.deque[Event]()
         """The failures that the fuzzing process has reported, and that are not judged yet."""
@@ -332,7 +339,9 @@ class _Worker:
             # The supervisor would stop the worker while it is judging the last failures.
             self._reported = self._spec.executions - 1
         verdicts = self._verdicts
-        note = notes.note(self._binary, can_continue=verdicts.can_continue, fault=verdicts.fault)
+        note = note_on_strength(
+            self._binary, can_continue=verdicts.can_continue, fault=verdicts.fault
+        )
         note = "; ".join(filter(None, (note, later_seeds.note(len(self._inputs.seeds)))))
         counts = self._occurrences.take_counts()
         slowest_s = self._shared.slowest_s
@@ -342,3 +351,45 @@ class _Worker:
 def main(arguments: list[str]) -> int:
     """Fuzz the job whose specification file is the only argument."""
     return driver.main(arguments, lambda *parts: _Worker(*parts).run())
+
+
+def note_on_strength(binary: Binary, *, can_continue: bool, fault: str) -> str:
+    """Return a remark for the job's summary, or "" if there is nothing to improve.
+
+    `fault` is a failure that has occurred only with the preloaded library.
+    """
+    return _note(binary, can_continue, fault, binary.finds_leaks)
+
+
+@functools.cache
+def _note(binary: Binary, can_continue: bool, fault: str, finds_leaks: bool) -> str:
+    if not binary.elf.symbols:
+        return (
+            "the binary is stripped, so every crash restarts it and crash IDs change with each "
+            "build: build it with -g and do not strip it"
+        )
+    remarks = []
+    if not can_continue:
+        reason = preload.obstacle(binary.elf) or binary.settings.no_preload
+        if fault:
+            reason = f"it failed only with the library that avoids this ({fault})"
+        remarks.append(
+            f"every crash restarts the binary, because {reason or 'continuing proved unreliable'}"
+        )
+    if binary.wants_leaks and not finds_leaks:
+        remarks.append("leaks are not detected, because LeakSanitizer may not use ptrace here")
+    if not symbolizer.find_program():
+        remarks.append("stacks lack source lines and inlined calls: install llvm-symbolizer")
+    return "; ".join(remarks)
+
+
+def dictionary_of(spec: Spec, binary: Binary) -> pathlib.Path | None:
+    """Write the dictionary to the worker's folder and return its path, or None if it is empty."""
+    words = dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else []
+    if not spec.plain_mutations:
+        words += sorted(set(strings(binary.elf)), key=lambda word: (len(word), word))[:MAX_WORDS]
+        words += sorted(set(short_constants(binary.elf)))[:MAX_WORDS]
+    text = dictionaries.written(word for word in words if len(word) <= _LONGEST_BYTES)
+    path = pathlib.Path(spec.folder, "dictionary.txt")
+    path.write_text(text, encoding="ascii")
+    return path if text else None

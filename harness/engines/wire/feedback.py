@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+import re
+import zlib
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final, Protocol
 
-from fuzzfarm.harness.engines.wire import reply_shapes
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
 from fuzzfarm.targets.toolkit.wire.player import Exchange
 
+SHAPES: Final = 4096
+PAIRS: Final = 1024
+"""The sizes of the two tables of features. They bound the corpus if replies are random."""
+_MOST_LINES: Final = 16
+_PIECE: Final = re.compile(rb"[A-Za-z_]+|[0-9]+|[^\w\s]")
+_BINARY: Final = re.compile(rb"[\x00-\x08\x0e-\x1f\x7f-\xff]")
+_STATUS: Final = re.compile(rb"(?:HTTP/[0-9.]+ )?([0-9]{3})[ -]")
+_HEADER_BYTES: Final = 8
 SMALL_BUCKETS: Final = 4
 """The number of classes of hit counts below 8. Higher counts mostly follow an input's length."""
 
@@ -75,7 +84,7 @@ class Replies:
 
     def new_features(self, exchange: Exchange) -> Collection[int]:
         """Return the new shapes of replies, and the new pairs of shapes."""
-        return reply_shapes.features_of(exchange) - self._known
+        return shape_features(exchange) - self._known
 
     def novel(self, features: Collection[int], *, counts: bool) -> set[int]:
         """Return all the features, because shapes have no hit counts."""
@@ -85,8 +94,39 @@ class Replies:
     def accept(self, stable: Sequence[int], unstable: Sequence[int]) -> None:
         """Record features as known."""
         self._known.update(stable, unstable)
-        self.edges += sum(feature < reply_shapes.SHAPES for feature in stable)
+        self.edges += sum(feature < SHAPES for feature in stable)
 
     def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
         """Return no operands, because replies show none."""
         return ()
+
+
+def shape_features(exchange: Exchange) -> set[int]:
+    """Return a feature for the shape of each reply, and for each two shapes in a row."""
+    features: set[int] = set()
+    for connection in exchange.connections:
+        sent = b"".join(connection.sent).lower()
+        before = 0
+        for shape in _shapes(b"".join(connection.received), sent):
+            mark = zlib.crc32(shape)
+            features.update((mark % SHAPES, SHAPES + (mark ^ 3 * before) % PAIRS))
+            before = mark
+    return features
+
+
+def _shapes(received: bytes, sent: bytes) -> Iterator[bytes]:
+    r"""Yield the start of each line, without numbers and without what the client sent.
+
+    >>> list(_shapes(b"-ERR no key 'abc' in 7\r\n250 fine\r\n", b"get abc"))
+    [b"- ERR no key ' ' in", b'250 fine']
+    """
+    if _BINARY.search(received, 0, _HEADER_BYTES):
+        header = bytes(byte for byte in received[:_HEADER_BYTES] if byte < 2 or byte not in sent)
+        yield b"%b%d" % (header, len(received).bit_length())
+        return
+    for line in received[:4096].split(b"\n", _MOST_LINES)[:_MOST_LINES]:
+        status = _STATUS.match(line)
+        pieces = _PIECE.findall(line, 0, 64)[:8]
+        own = [one for one in pieces if not one.isdigit() and one.lower() not in sent]
+        if line:
+            yield b" ".join([status[1], *own] if status else own)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
+import os
 import random
 import time
 from collections.abc import Iterator
@@ -13,18 +15,21 @@ from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.wire import words
 from fuzzfarm.harness.engines.wire.feedback import Edges, Replies
 from fuzzfarm.harness.engines.wire.mutations import MOST_BYTES
-from fuzzfarm.harness.engines.wire.placement import Placement
 from fuzzfarm.harness.engines.wire.search import WireSearch
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_backlog import SharedInput
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.harness.workers.instrumentation import code_words
 from fuzzfarm.harness.workers.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
 from fuzzfarm.targets.toolkit.wire.player import Exchange, Player
 
+PINNED_S: Final = 0.9
+FREE_S: Final = 0.1
+"""The pause in which the scheduler can choose another core, and the server's threads can race."""
 RESTART_S: Final = 5.0
 """The seconds after which a server is restarted, because a command may have reconfigured it."""
 RESTART_FACTOR: Final = 40
@@ -139,3 +144,28 @@ def _seed(data: bytes) -> Dialog | None:
             return (Message(SEND, data[:MOST_BYTES]),)
     remarks.remark("seeds skipped (not valid message sequences)")
     return None
+
+
+# A worker and its server take turns, and waking an idle core can take longer than a turn.
+class Placement:
+    """The cores on which this process and a server may run."""
+
+    def __init__(self) -> None:
+        self._allowed = self._cores = os.sched_getaffinity(0)
+        self._until_s = 0.0
+        self._pid = 0
+
+    def update(self, pid: int) -> None:
+        """Begin the next period if it is due, and move a restarted server to the current core."""
+        if (now_s := time.monotonic()) >= self._until_s:
+            is_free = self._cores == self._allowed
+            own = procfs.stat(os.getpid()) if is_free else None
+            self._cores = {own.core} if own else self._allowed
+            self._until_s = now_s + (PINNED_S if is_free else FREE_S)
+        elif pid == self._pid:
+            return
+        self._pid = pid
+        with contextlib.suppress(OSError):  # a thread may end, or belong to another user
+            os.sched_setaffinity(0, self._cores)
+            for thread in procfs.threads(pid):
+                os.sched_setaffinity(thread, self._cores)

@@ -3,22 +3,37 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
+import itertools
 import random
+import re
 import time
 from collections.abc import Callable, Collection, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from fuzzfarm.harness.engines.wire.feedback import WireFeedback
-from fuzzfarm.harness.engines.wire.haste import Haste, hastened
 from fuzzfarm.harness.engines.wire.mutations import SequenceMutator
 from fuzzfarm.harness.engines.wire.operands import Replacements
-from fuzzfarm.harness.engines.wire.pool import PooledSequence, SequencePool
-from fuzzfarm.harness.engines.wire.throttle import Throttle
-from fuzzfarm.harness.engines.wire.trimming import Trimmer
+from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import mutator_errors
-from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
+from fuzzfarm.targets.toolkit.generation import length_fields
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, RECEIVE, SEND, Dialog, Message
 from fuzzfarm.targets.toolkit.wire.player import Exchange
 
+T = TypeVar("T")
+MOST_TRIES: Final = 24
+_LINE: Final = re.compile(rb"[^\n]*\n|[^\n]+")
+_PIECE: Final = re.compile(rb"\r?\n| ?[^ \r\n]{1,32}|.", re.DOTALL)
+_SHORT_BYTES: Final = 48
+"""The size up to which a line is left whole."""
+ALLOWED: Final = 1.0
+"""The mean cost that inputs with a word may add, in ordinary executions."""
+MOST_SUSPECTS: Final = 4096
+_WORD: Final = re.compile(rb"[A-Za-z_]{3,32}")
+_RIVALS: Final = 3
+LEAST_TESTS: Final = 6
+TESTS_PER_LOSS: Final = 20
+"""The number of tests that must pass for each one in which closing at once loses replies."""
 FAILURE_COST: Final = 1000.0
 """The cost of an input after which the server must be restarted, in ordinary executions."""
 HELD_COST: Final = 20.0
@@ -201,3 +216,150 @@ class WireSearch:
 
 def _size(dialog: Dialog) -> int:
     return sum([len(message.data) + 1 for message in dialog])
+
+
+# Closing at once saves a round trip, and the wait for a reply that never comes.
+class Haste:
+    """The results of sending the same sequences in both ways."""
+
+    def __init__(self) -> None:
+        self._tests = self._losses = 0
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether the server is known to handle its pending input after a half-close."""
+        return self._tests >= LEAST_TESTS + TESTS_PER_LOSS * self._losses
+
+    def compare(self, patient: Exchange, hasty: Exchange) -> None:
+        """Record whether the replies of the hasty exchange broke off."""
+        whole, part = (
+            b"".join(data for one in exchange.connections for data in one.received)
+            for exchange in (patient, hasty)
+        )
+        if whole:
+            self._tests += 1
+            self._losses += len(part) < len(whole) and whole.startswith(part)
+
+
+def hastened(dialog: Dialog) -> Dialog:
+    """Return the sequence with a close right after its last message, which a replay repeats."""
+    if not dialog or dialog[-1].direction != SEND:
+        return dialog
+    return (*dialog, Message(CLOSE, b"", dialog[-1].connection))
+
+
+@dataclasses.dataclass(slots=True)
+class PooledSequence:
+    """A kept sequence. `spent` is the cost of its mutations so far, in ordinary executions."""
+
+    dialog: Dialog
+    size: int
+    weight: float
+    spent: float = 5.0
+
+
+class SequencePool:
+    """The kept sequences. Those whose mutations are slow or kill the server are chosen less."""
+
+    def __init__(self, rng: random.Random) -> None:
+        self._random = rng.random
+        self._entries = [
+            PooledSequence((), 0, 1.0)
+        ]  # mutations of the empty sequence invent messages
+        self._dialogs: set[Dialog] = set()
+
+    def add(self, entry: PooledSequence) -> None:
+        """Add an entry, whose share of the time is in proportion to its weight."""
+        if entry.dialog not in self._dialogs:  # it may reach more in another state of the server
+            self._dialogs.add(entry.dialog)
+            self._entries.append(entry)
+
+    def choose(self) -> PooledSequence:
+        """Return the one of a few random entries that has had the least of its share."""
+        entries = self._entries
+        rivals = [entries[int(self._random() * len(entries))] for _ in range(_RIVALS)]
+        return min(rivals, key=lambda entry: entry.spent / entry.weight)
+
+
+@dataclasses.dataclass(slots=True)
+class _Record:
+    uses: int = 0
+    incidents: int = 0
+    cost: float = 0.0
+
+
+class Throttle:
+    """The words of costly inputs. The more a word has cost per use, the more rarely it is sent."""
+
+    def __init__(self, rng: random.Random) -> None:
+        self._random = rng.random
+        self._records: dict[bytes, _Record] = {}
+
+    def admits(self, dialog: Dialog) -> bool:
+        """Return whether to run a sequence, and count the uses of its words if so."""
+        known = self._records
+        if not known:
+            return True
+        records = [known[word] for word in known.keys() & _words(dialog)]
+        worst = max((one.cost / one.uses for one in records if one.incidents > 1), default=0.0)
+        if worst * self._random() > ALLOWED:
+            return False
+        for record in records:
+            record.uses += 1
+        return True
+
+    def charge(self, dialog: Dialog, cost: float) -> None:
+        """Record that a sequence took as long as `cost` ordinary ones."""
+        known, words = self._records, set(_words(dialog))
+        # Only the likeliest culprits are charged, so that common words stay free.
+        rates = {word: known[word].incidents / known[word].uses for word in known.keys() & words}
+        highest = max(rates.values(), default=0.0)
+        for word in words:
+            is_likely = rates[word] >= highest / 2 if word in rates else len(known) < MOST_SUSPECTS
+            if is_likely:
+                record = known.setdefault(word, _Record(uses=1))
+                record.incidents += 1
+                record.cost += cost
+
+
+def _words(dialog: Dialog) -> list[bytes]:
+    return _WORD.findall(b"".join([message.data[:256] for message in dialog]).lower())
+
+
+class Trimmer:
+    """One attempt at shortening. `works` runs a sequence, and returns whether it is as good."""
+
+    def __init__(self, works: Callable[[Dialog], bool]) -> None:
+        self._works = works
+        self._tries = MOST_TRIES
+
+    def trimmed(self, dialog: Dialog) -> Dialog:
+        """Return the sequence without the messages, lines and words that it does not need."""
+        dialog = tuple(self._reduced(dialog, tuple))
+        for index in reversed(range(len(dialog))):
+            dialog = self._within(dialog, index, _LINE)
+            if len(dialog[index].data) > _SHORT_BYTES:
+                dialog = self._within(dialog, index, _PIECE)
+        return dialog
+
+    def _within(self, dialog: Dialog, index: int, pattern: re.Pattern[bytes]) -> Dialog:
+        old = dialog[index]
+
+        def build(pieces: Sequence[bytes]) -> Dialog:
+            data = length_fields.repaired(old.data, b"".join(pieces))
+            new = Message(old.direction, data, old.connection)
+            return (*dialog[:index], new, *dialog[index + 1 :])
+
+        return build(self._reduced(pattern.findall(old.data), build)) if self._tries else dialog
+
+    def _reduced(self, parts: Sequence[T], build: Callable[[Sequence[T]], Dialog]) -> Sequence[T]:
+        """Remove ever smaller runs of parts, from the end to the start."""
+        kept, size = list(parts), len(parts) // 2
+        while size:
+            shorter = filter(None, without_chunks(kept, starts_of(kept, size)))
+            for fewer in itertools.islice(shorter, self._tries):
+                self._tries -= 1
+                if self._works(build(fewer)):
+                    kept[:] = fewer
+            size = min(size // 2, len(kept) // 2) or int(size > 1)
+        return kept

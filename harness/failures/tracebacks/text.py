@@ -10,6 +10,7 @@ import dataclasses
 import itertools
 import re
 from collections.abc import Sequence
+from typing import Final
 
 from fuzzfarm.harness.failures.failure import (
     MAX_CHAIN,
@@ -23,7 +24,14 @@ from fuzzfarm.harness.failures.failure import (
 )
 from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
 from fuzzfarm.harness.failures.frames import knows_subject
-from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
+from fuzzfarm.harness.failures.log_prefixes import (
+    MAX_LINE,
+    MAX_PREFIX,
+    plain_lines,
+    shape,
+    stripped,
+    writer_pattern,
+)
 from fuzzfarm.harness.failures.native.blame import blamed
 from fuzzfarm.harness.failures.native.traces import last_trace
 from fuzzfarm.harness.failures.native_reports import hung, last_death
@@ -33,9 +41,14 @@ from fuzzfarm.harness.failures.tracebacks.layouts import as_printed, unescaped
 from fuzzfarm.harness.failures.tracebacks.records import unwrapped
 from fuzzfarm.harness.failures.tracebacks.tools import as_interpreter
 from fuzzfarm.harness.failures.tracebacks.unmarked import narrowed
-from fuzzfarm.harness.failures.tracebacks.writers import of_last_writer
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Hang, Violation
 
+_BEGINNING: Final = re.compile(
+    r"(?P<group>  \+ Exception Group Traceback \()|Traceback \(most recent call last\):"
+    r"|(?<![\w.])[\w.]+ {2,}Traceback \(most recent call last\)$|[╭┌+][─-]+ Traceback \("
+    r"|(?<!\w)E {3,}(?:assert |[\w.]+(?::|$))"
+)
+"""The pattern of the unindented line that starts a failure in Python, IPython, rich or pytest."""
 MAX_REPEATS = 20
 """The most frames created for one "[Previous line repeated …]"; enough to detect a recursion."""
 MAX_DEPTH = 10
@@ -335,3 +348,28 @@ def _compared(message: str) -> str:
     printed = before_values(message)
     cut = printed.rstrip().endswith(":") or printed == message
     return printed.rstrip().removesuffix(":") if cut else printed.rpartition(": ")[0] or printed
+
+
+def of_last_writer(lines: Sequence[str]) -> list[str] | None:
+    """Return the lines with the last failure's prefix, without it; None if it has no prefix."""
+    for at in reversed(range(len(lines))):
+        if found := _beginning(lines[at]):
+            break
+    else:
+        return None
+    before = lines[at][: found.start()]
+    for line in reversed(lines[:at]):  # a group member's margin is not part of the log prefix
+        if (outer := _beginning(line)) and outer["group"]:
+            if re.fullmatch(rf"{writer_pattern(line[: outer.start()])} {{4,}}\| ", before):
+                before = line[: outer.start()]
+            break
+    if not before or len(before) > MAX_PREFIX:
+        return None
+    mark = re.compile(rf"{writer_pattern(before)}|{writer_pattern(before.rstrip())}$")
+    return [line[match.end() :] for line in lines if (match := mark.match(line))]
+
+
+def _beginning(line: str) -> re.Match[str] | None:
+    return (
+        _BEGINNING.search(line[: 2 * MAX_PREFIX]) if "Traceback" in line or "E  " in line else None
+    )

@@ -8,7 +8,7 @@ import pytest
 
 from fuzzfarm.harness.engines.choices.suites import suite_entry
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import Purpose, Schedule, Slice
-from fuzzfarm.harness.jobs import suite_groups
+from fuzzfarm.harness.jobs import fork_servers
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
@@ -58,7 +58,7 @@ def test_only_plain_files_with_one_root_are_grouped(tmp_path, monkeypatch):
     others = ["web/test_f.py", "tests", "test_a.py -k total", "test_a.py::test_total"]
     selections = [suite_of(text) for text in (*names, *others)]
     jobs, _ = make_jobs(selections, discover(), open_home(tmp_path / "home"), (), 1)
-    groups = suite_groups.groups_of(jobs)
+    groups = fork_servers.suite_groups_of(jobs)
     assert list(groups) == selections[: len(names)]
     assert set(groups.values()) == {tuple(names[:3]), tuple(names[3:])}
 

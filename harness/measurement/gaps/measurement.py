@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import os
 import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crash_store
@@ -19,13 +21,13 @@ from fuzzfarm.harness.measurement.blockers.analysis import analyze
 from fuzzfarm.harness.measurement.blockers.missed import InputReach
 from fuzzfarm.harness.measurement.blockers.results import Measurement
 from fuzzfarm.harness.measurement.gaps import known_calls
-from fuzzfarm.harness.measurement.gaps.time_budget import TimeBudget
 from fuzzfarm.harness.measurement.line_coverage import CoverageCounts, CoverageReport
 from fuzzfarm.harness.measurement.native_coverage import measuring
 from fuzzfarm.harness.measurement.native_coverage import pages as native_pages
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
+from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import sources_of
 from fuzzfarm.targets.support import progress
@@ -34,6 +36,8 @@ from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
 
+RESERVED_SHARE: Final = 0.5
+"""The part of an equal share that is kept for each later job. Most need less than their share."""
 MOST_NAMED = 3
 
 
@@ -269,3 +273,21 @@ def _harnesses(jobs: list[Job]) -> Iterator[str]:
         if described := job.selected.subject.described:
             files = front_ends.named(job.selected.found.name).harness_files(described)
             yield from (str(file.resolve()) for file in files)
+
+
+class TimeBudget:
+    """A budget that begins now. Its deadlines are monotonic times."""
+
+    def __init__(self, seconds: float | None, jobs: int) -> None:
+        self.seconds = math.inf if seconds is None else seconds
+        self.deadline_s = NO_DEADLINE if seconds is None else time.monotonic() + seconds
+        self._reserved_s = RESERVED_SHARE * (seconds or 0.0) / max(jobs, 1)
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether the deadline has passed."""
+        return time.monotonic() >= self.deadline_s
+
+    def deadline_before(self, later_jobs: int) -> float:
+        """Return the deadline of a job that this many others follow."""
+        return self.deadline_s - later_jobs * self._reserved_s

@@ -5,28 +5,45 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.engines.registry import reproducer_of
-from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, literal
-from fuzzfarm.harness.events.finding import Finding, Location
+from fuzzfarm.harness.engines.reproducers import (
+    CONTINUED,
+    PROMPT,
+    Failing,
+    Line,
+    Reproducer,
+    Role,
+    literal,
+)
+from fuzzfarm.harness.events.finding import Certainty, Finding, Location
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.fingerprint_line import printable
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
-from fuzzfarm.harness.output.presentation import certainty, locations, sessions
+from fuzzfarm.harness.output.presentation import locations
 from fuzzfarm.harness.output.presentation.suspects import suspects
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences
+from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
+_EVENTS: Final = {
+    "exception": "the check failed with an exception",
+    "death": "the process crashed or exited",
+    "hang": "one input exceeded the time limit",
+    "memory": "one input exceeded the memory limit",
+    "leak": "resource use grows with the number of executions",
+    "oracle": "a checked property does not hold",
+}
 MOST_CAUSES: Final = 8
 MOST_EARLIER: Final = 12
 _PLACEHOLDERS: Final = (("pytest", "suite"), ("libfuzzer", "native"))
@@ -41,7 +58,7 @@ def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) 
     """
     example = crash.example
     finding = located(of_failure(failing_of(crash), root), example.failure, example.own, root)
-    level, verdict = certainty.verdict(crash)
+    level, verdict = worded_certainty(crash)
     remarks = [*finding.remarks, *unnamed.notice(example.failure)]
     if count := sum(sample.failure is None for sample in crash.other_samples):
         inputs = counted(count, "different input")
@@ -85,9 +102,9 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     failure = failing.failure
     demonstration = failure.demonstration
     if demonstration and demonstration.session and demonstration.language:
-        reproducer = _masked(sessions.of_program(demonstration.session))
+        reproducer = _masked(program_reproducer(demonstration.session))
     elif demonstration and demonstration.session:
-        reproducer = _masked(sessions.reproducer_of(demonstration.session))
+        reproducer = _masked(session_reproducer(demonstration.session))
     else:
         reproducer = _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
@@ -234,3 +251,55 @@ def _package(crash: Crash) -> str:
     if not runs:
         return ""
     return f"{crash.package} {', '.join(max(runs, key=lambda seen: seen.last_s).versions)}"
+
+
+def worded_certainty(crash: Crash) -> tuple[Certainty, str]:
+    """Return what a crash means for its package. Only an exception or a crash proves a bug."""
+    package = crash.package if crash.versions else ""
+    if crash.doubt:
+        return Certainty.POSSIBLE, f"only a possible bug, because {crash.doubt}"
+    if crash.kind == "oracle":
+        if sentence := injection.attribution(crash.title, package or "the code under test"):
+            return Certainty.LIKELY, sentence
+        if crash.example.failure.evidence:
+            return Certainty.FAILED, f"{crash.package} broke a promise that its settings list"
+    if crash.grounds.evidence:
+        return Certainty.LIKELY, f"a likely bug, because {crash.grounds.evidence}"
+    event = _EVENTS.get(crash.kind, "the check failed")
+    if not package:
+        return Certainty.FAILED, event
+    is_measured = crash.example.failure.about.startswith("not linear")
+    if crash.kind == "oracle" and not is_measured:
+        sentence = f"a disagreement between {package} and the check's oracle; either may be wrong"
+        return Certainty.DISPUTED, sentence
+    # Where fuzzfarm has chosen the arguments, they may be ones that the package need not accept.
+    if crash.kind in ("exception", "death") and not front_ends.named(crash.target).generates_calls:
+        return Certainty.FAILED, f"a bug in {package}: {event}"
+    return Certainty.FAILED, f"found in {package}: {event}"
+
+
+def session_reproducer(session: Sequence[Step]) -> Reproducer:
+    """Return the reproducer of a session. Its short form is the last call with its outcome."""
+    last = session[-1]
+    call = " ".join(line.strip() for line in last.code.splitlines())
+    short = Line("last call", f"{call} gives {last.outcome}" if last.outcome else call, Role.STEP)
+    return Reproducer(tuple(_lines(session)), short, is_encoded=True, is_session=True)
+
+
+def program_reproducer(session: Sequence[Step]) -> Reproducer:
+    """Return the reproducer of statements whose outcomes are comments."""
+    lines = tuple(Line("", text, Role.SOURCE) for step in session for text in step if text)
+    short = Line("last call", " ".join(filter(None, session[-1])), Role.STEP)
+    return Reproducer(lines, short, is_encoded=True, is_session=True)
+
+
+def _lines(session: Sequence[Step]) -> Iterator[Line]:
+    for code, outcome in session:
+        # An empty line would end a block when it is pasted, and only the last one should.
+        first, *rest = [line for line in code.splitlines() if line.strip()]
+        yield Line(PROMPT, first, Role.PYTHON)
+        yield from (Line(CONTINUED, line, Role.PYTHON) for line in rest)
+        if rest and first.rstrip().endswith(":"):
+            yield Line(CONTINUED, "", Role.PYTHON)
+        if outcome:
+            yield Line("", outcome, Role.OUTCOME)

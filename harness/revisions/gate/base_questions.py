@@ -11,15 +11,16 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.changes import local_files
 from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.changes.statements import statements_of
 from fuzzfarm.harness.crashes import regressions, store, subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.programs import renaming
 from fuzzfarm.harness.failures.meaning import attached, meaning_of
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.comparison import FailingCrash, FailureRepeats
 from fuzzfarm.harness.revisions import project_revisions
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import moved_calls
 from fuzzfarm.harness.revisions.gate.base_replay import Question, TargetForm
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree, frames_of
 from fuzzfarm.harness.revisions.project_revisions import Builder, NotBuildableError
@@ -27,10 +28,12 @@ from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import former_names
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.inventory.package_files import is_test
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.targets.toolkit.kinds import CODE
@@ -59,7 +62,7 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: FailingC
     others = [it.data for it in crash.samples] if is_several else failing.inputs
     inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
     if front_ends.is_of_package(job.name) and not is_several:
-        inputs += tuple(moved_calls.variants(crash.data, code))
+        inputs += tuple(call_variants(crash.data, code))
     ways = _ways(home, code, tree, FailureRepeats(crash, job, inputs))
     return Question(crash, job.environment, ways, uses_values=failing.uses_values)
 
@@ -182,7 +185,7 @@ def _under_earlier_names(
         identities = sorted(former_names.identities(described))
         if front_ends.of(name).generates_calls and not front_ends.is_of_package(name):
             # Git cannot follow a function that its module only imports.
-            identities += itertools.islice(moved_calls.earlier_names(described.identity, code), 1)
+            identities += itertools.islice(earlier_names(described.identity, code), 1)
         for identity in identities:
             new = described.identity
             earlier = identity
@@ -192,3 +195,44 @@ def _under_earlier_names(
                 yield TargetForm(
                     dataclasses.replace(builder, name=name.replace(new, earlier, 1)), inputs
                 )
+
+
+def call_variants(data: bytes, code: ChangedCode) -> list[bytes]:
+    """Return the program with the names that its callables may have on the base."""
+    return renaming.variants(data, lambda name: earlier_names(name, code))
+
+
+def earlier_names(name: str, code: ChangedCode) -> Iterator[str]:
+    """Yield the definition behind a name, or if that is new, those that the change removes."""
+    module_name, _, qualname = name.partition(":")
+    first, dot, rest = qualname.partition(".")
+    packages = filter(None, map(code.package_of, code.entries))
+    folders = (*{str(package.import_root) for package in packages}, *locating.search_folders())
+    module = locating.find(module_name, folders)
+    found = module and Sources(folders).lookup(module, first)
+    if not found or found.module.file is None:
+        return
+    defined, file = getattr(found.node, "name", first) + dot + rest, found.module.file
+    if file not in code.entries or defined in _definitions(code.changes.before(file)):
+        yield f"{found.module.name}:{defined}"
+        return
+    removed = [old for old in _removed(code, folders) if old[1].count(".") == defined.count(".")]
+    last = defined.rpartition(".")[2]
+    removed.sort(key=lambda old: (old[1].rpartition(".")[2] != last, old[0] != found.module.name))
+    yield from map(":".join, removed)
+
+
+def _removed(code: ChangedCode, folders: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+    """Yield the module and the name of each definition that is no longer in its file."""
+    for file in code.entries:
+        roots = [folder for folder in map(pathlib.Path, folders) if file.is_relative_to(folder)]
+        if file.suffix != ".py" or not roots:
+            continue
+        parts = file.relative_to(max(roots)).with_suffix("").parts
+        now = _definitions(file.read_bytes()) if file.is_file() else set()
+        for name in sorted(_definitions(code.changes.before(file)) - now):
+            yield ".".join(parts).removesuffix(".__init__"), name
+
+
+def _definitions(source: bytes) -> set[str]:
+    return {statement.scope for statement in statements_of(source) if statement.is_definition}

@@ -13,6 +13,7 @@ import importlib
 import json
 import pathlib
 import pickle
+import re
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -20,11 +21,12 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.checkout import origin_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures import fingerprint
+from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, attempts, job_for
-from fuzzfarm.harness.revisions.gate import same_errors, time_limit, widening
+from fuzzfarm.harness.revisions.gate import time_limit, widening
 from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
@@ -35,6 +37,12 @@ from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
+_OF_LIMIT: Final = re.compile(r"(?i)hang|memory|recursion|stack.overflow")
+"""The kinds and types of failures whose messages depend on where a limit was reached."""
+_OF_NAMES: Final = ("NameError", "UnboundLocalError", "AttributeError", "TypeError")
+"""The errors whose messages quote names from the code, which a change may rename."""
+_OF_PROCESS: Final = re.compile(r"0x[0-9a-f]+|(?:/[\w.-]+){2,}|<[^<>]*>|[\w.<>]+\(\)")
+_NAME: Final = re.compile(r"(?<![\w.])[^\W\d]\w*")
 _LOG: Final = "base"
 
 
@@ -272,7 +280,7 @@ class _Base:
         own = crash.example.own
         if seen.failure is None or seen.is_exact:
             return seen.is_exact
-        return same_errors.is_alike(now, seen.failure, own)
+        return fails_alike(now, seen.failure, own)
 
     def _imported_from_change(self, selected: Selected) -> pathlib.Path | None:
         """Return code under test that the base would take from an installation of the change."""
@@ -286,3 +294,31 @@ class _Base:
     def _leaked(self, file: pathlib.Path) -> BaseAnswer:
         name = file.relative_to(self._tree.top)
         return BaseAnswer(OnBase.UNKNOWN, f"it would use {name} of the working tree")
+
+
+# The source location is ignored, because a change may move or rewrite the failing statement.
+def fails_alike(now: Failure, before: Failure, own: tuple[str, ...]) -> bool:
+    """Return whether two failures of one input are the same error."""
+    new, old = (fingerprint.parts(failure, own) for failure in (now, before))
+    if (new.kind, new.type) != (old.kind, old.type) or is_unnamed(now):
+        return False
+    if _OF_LIMIT.search(f"{new.kind} {new.type}"):
+        return True
+    if now.kind == "oracle":
+        return now.about == before.about
+    if _message(now) == _message(before):
+        return True
+    statements = [_statement(failure, own) for failure in (now, before)]
+    if now.tool or new.type in _OF_NAMES:
+        statements = [_NAME.sub("_", statement) for statement in statements]
+    return statements[0] == statements[1] != ""
+
+
+def _message(failure: Failure) -> str:
+    """Return the first line of the message, without addresses, paths and names of functions."""
+    return _OF_PROCESS.sub("", failure.message.partition("\n")[0])
+
+
+def _statement(failure: Failure, own: tuple[str, ...]) -> str:
+    frame = failure.culprit or fingerprint.where(failure, own)
+    return (frame.statement or frame.source) if frame else ""

@@ -2,23 +2,31 @@
 
 from __future__ import annotations
 
+import ast
+import collections
 import dataclasses
 import math
-from collections.abc import Callable, Iterator, Sequence
+import os
+import pathlib
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.engines import server_digest
 from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.events.events import Compared, Event, LeftOut, Noticed, TargetChosen
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
+from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
+from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.planning.options import Options, Sharing
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.revisions import upgrades
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps, stale_binaries
+from fuzzfarm.harness.revisions.gate import base_commit, old_gaps
 from fuzzfarm.harness.revisions.import_graph import ImportGraph
 from fuzzfarm.harness.revisions.interfaces import ImportResults
 from fuzzfarm.harness.revisions.provenance.changed_sources import ChangedSources
@@ -27,17 +35,26 @@ from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import default_subjects, harness_arguments, ignored
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Mistake, Registry, as_one_error, discover
+from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import git, progress
+from fuzzfarm.targets.support.checkouts import DEPENDENCIES
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.kinds import spelled
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+_MANIFESTS: Final = ("Cargo.toml", "Cargo.lock", "go.mod", "go.sum")
+_NAMED_BY_BINARIES: Final = (".rs", ".go", ".c", ".cc", ".cpp", ".cxx")
+REASON: Final = "the change removes or renames this Hypothesis test"
 
 
 class Gate:
@@ -122,8 +139,8 @@ class Gate:
             yield from upgrades.uninstalled(self._changes, ran)
             of_sources = sources.items(results.jobs)
             if not any(item["exit_code"] for item in of_sources.values()):
-                yield from stale_binaries.items([job.selected for job in ran], self._changes)
-            yield from lost_tests.items(self._changes, results.tests)
+                yield from stale_binaries([job.selected for job in ran], self._changes)
+            yield from lost_tests(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs
             for item in code.items(results, imports.imported, of_sources):
@@ -283,3 +300,76 @@ def _runs_in_worker(job: Job) -> bool:
     return engine.is_python and (
         engine.capabilities.tests_project or not outside_python(job.selected)
     )
+
+
+# pytest passes without a test that was removed, so that does not stop the gate. Reading the base's
+# source is much faster than collecting its tests.
+def lost_tests(change: Changes, tests: Iterable[str]) -> Iterator[Item]:
+    """Yield an item for each lost test. `tests` are pytest's IDs of those that the gate has."""
+    collected = collections.defaultdict[str, set[str]](set)
+    for test in tests:
+        file, _, name = test.partition("[")[0].partition("::")
+        collected[file].add(name)
+    for file in sorted(collected) if change.commit else ():
+        # The IDs are relative to pytest's root, which may lie below that of the repository.
+        for path in (it for it in change.files if str(it).endswith(f"/{file}") and it.is_file()):
+            blob = f"{change.commit}:{path.relative_to(change.root)}"
+            before = _tests_in(git.output_or_empty(change.root, "show", blob).lstrip("\ufeff"))
+            for name in sorted(before - _tests_in(path.read_bytes()) - collected[file]):
+                yield not_tested(Owed.TEST, f"{file}::{name}", REASON)
+
+
+def _tests_in(source: str | bytes) -> set[str]:
+    try:
+        return set(_decorated(ast.parse(source).body))
+    except (SyntaxError, ValueError, RecursionError):
+        return set()
+
+
+def _decorated(body: Iterable[ast.stmt]) -> Iterator[str]:
+    for node in body:
+        if isinstance(node, ast.ClassDef):
+            yield from (f"{node.name}::{name}" for name in _decorated(node.body))
+        elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            calls = (ast.unparse(it.func) for it in node.decorator_list if isinstance(it, ast.Call))
+            if node.name.startswith("test") and any(it.split(".")[-1] == "given" for it in calls):
+                yield node.name
+
+
+# This covers the files that a binary need not name, such as lock files and headers. For all other
+# sources, `provenance` finds out which binary they belong to.
+def stale_binaries(selections: Sequence[Selected], changes: Changes) -> Iterator[Item]:
+    """Yield an item for each subject without `build` whose binary cannot contain the change."""
+    sources = [file for file in changes.files if _is_input(file.relative_to(changes.root))]
+    if not sources:
+        return
+    newest = max(sources, key=_changed_s)
+    unbuilt = (item for item in selections if item.command and not builder.own_build(item))
+    for item in {(item.found.name, item.subject_name): item for item in unbuilt}.values():
+        binaries = _binaries(item)
+        # A command may name a third-party binary in addition to the one that was just built.
+        if binaries and max(map(_changed_s, binaries)) < _changed_s(newest):
+            name = short_form(f"{item.found.name}@{item.subject_name}")
+            reason = (
+                f"{os.path.relpath(binaries[0])} is older than {os.path.relpath(newest)}: add "
+                '`build = "COMMAND"` to its entry in pyproject.toml, or build it before the gate'
+            )
+            yield obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED)
+
+
+def _is_input(file: pathlib.PurePath) -> bool:
+    if file.suffix in _NAMED_BY_BINARIES or "tests" in file.parts:
+        return False
+    return is_compiled(file) or file.name in _MANIFESTS
+
+
+def _binaries(item: Selected) -> list[pathlib.Path]:
+    project = item.program.project if item.program else item.entry["project"]
+    command = (*item.command, *item.entry.get("sidecar", ()))
+    named = server_digest.binaries_of(ServerSettings("", project=project, command=command))
+    return [file for file in named if set(file.relative_to(project).parts).isdisjoint(DEPENDENCIES)]
+
+
+def _changed_s(file: pathlib.Path) -> float:
+    """Return the time of a file's last change. A removal shows in the folder that had the file."""
+    return next(path for path in (file, *file.parents) if path.exists()).stat().st_mtime

@@ -6,6 +6,7 @@ import dataclasses
 import functools
 import os
 import pathlib
+import re
 import time
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
@@ -15,8 +16,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs import builder
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import not_tested, was_tested
-from fuzzfarm.harness.revisions.provenance import executables, scripts
-from fuzzfarm.harness.revisions.provenance.executables import Executable
+from fuzzfarm.harness.revisions.provenance import scripts
 from fuzzfarm.harness.revisions.provenance.scripts import Freshness, Script, Source
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
@@ -27,14 +27,20 @@ from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.inventory import roles
 from fuzzfarm.targets.support.user_code import corpus_name
 from fuzzfarm.targets.toolkit import front_ends
-from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.binaries import cargo_messages, elf, go_sources
+from fuzzfarm.targets.toolkit.binaries.elf import Elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.servers import loaded_files
 
+COMPILED_SUFFIXES: Final = frozenset(
+    (".rs", ".go", ".c", ".h", ".cc", ".cpp", ".cxx", ".hpp", ".hh")
+)
+_TABLES: Final = (".debug_line_str", ".debug_line", ".debug_str", ".strtab", ".gopclntab")
+"""The sections that name source files. Even without `-g`, the symbols name each C file."""
 NOT_SEEN: Final = "no job was seen to build or load it"
 _FOLDER: Final = "loaded"
 """The folder in the gate's state directory with one log of loaded files for each subject."""
-_SUFFIXES: Final = scripts.SUFFIXES | executables.SUFFIXES
+_SUFFIXES: Final = scripts.SUFFIXES | COMPILED_SUFFIXES
 _INSTALLED: Final = frozenset(("node_modules", "site-packages"))
 
 _Outputs = dict[pathlib.Path, Freshness]
@@ -124,7 +130,7 @@ class ChangedSources:
                     is_stale
                     and is_never_built
                     and executable.is_opaque
-                    and self._is_product(file, executables.SUFFIXES)
+                    and self._is_product(file, COMPILED_SUFFIXES)
                 ):
                     outputs[file][path] = Freshness.STALE
         return outputs
@@ -195,3 +201,57 @@ def _stale_reason(selected: Selected, outputs: Sequence[pathlib.Path]) -> str:
     if builder.own_build(selected) is None:
         return f"{cause}: rebuild it, or give {subject} a `build` command in the settings"
     return f"{cause}: correct the `build` of {subject}, which did not update it"
+
+
+class Executable:
+    """A file with machine code. `unignored` are the files of the repository at `root`."""
+
+    def __init__(
+        self, path: pathlib.Path, elf: Elf, root: pathlib.Path, unignored: Collection[pathlib.Path]
+    ) -> None:
+        self.path = path
+        self._elf = elf
+        self._root = root
+        self._unignored = unignored
+
+    def is_made_from(self, source: pathlib.Path) -> bool:
+        """Return whether the toolchain, or else one of the file's own tables, names a source."""
+        if source in self._listed:
+            return True
+        # Cargo does not list the C files that a build script compiles.
+        if any(file.suffix == source.suffix for file in self._listed):
+            return False
+        # The tables have relative paths and bare names, which may fit several files.
+        alike = [file for file in self._unignored if file.name == source.name]
+        for match in re.finditer(re.escape(os.fsencode(source.name)) + b"\0", self._tables):
+            start = self._tables.rfind(b"\0", 0, match.start()) + 1
+            name = os.fsdecode(self._tables[start : match.end() - 1])
+            ending = "/" + re.sub(r"^(?:\.{0,2}/)+", "", name)
+            if [file for file in alike if str(file).endswith(ending)] == [source]:
+                return True
+        return False
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether it is a program of the project that was stripped of the names of its sources."""
+        is_own = self._elf.is_program and self.path.is_relative_to(self._root)
+        return is_own and not (self._listed or self._tables.strip(b"\0"))
+
+    @functools.cached_property
+    def _listed(self) -> set[pathlib.Path]:
+        if by_cargo := cargo_messages.sources(self.path):
+            return {pathlib.Path(name).resolve() for name in by_cargo}
+        modules = sorted(file.parent for file in self._unignored if file.name == "go.mod")
+        for folder in (self.path.parent, *modules):
+            if folder.is_relative_to(self._root) and (
+                by_go := go_sources.of_program(self._elf, folder)
+            ):
+                return set(by_go)
+        return set()
+
+    @functools.cached_property
+    def _tables(self) -> bytes:
+        tables = b"\0".join(map(self._elf.section, _TABLES))
+        # A file of another project may have sources with the same names.
+        is_own = self.path.is_relative_to(self._root) or os.fsencode(self._root) in tables
+        return tables if is_own else b""

@@ -3,34 +3,52 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import math
+import os
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.corpora import code_changes, history_files
 from fuzzfarm.harness.corpora.corpora import Corpora, history_path
 from fuzzfarm.harness.corpora.history import Learned
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import ContractChecked, Envelope, Event, RunFinished
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.events.stop_reason import StopReason
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.runs.contracts import rehearsal, saving, surveys
+from fuzzfarm.harness.runs import api
+from fuzzfarm.harness.runs.contracts import surveys
+from fuzzfarm.harness.runs.contracts.surveys import key_of
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
-from fuzzfarm.targets.support import deadlines, progress
+from fuzzfarm.targets.discovery import saved_subjects
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import deadlines, progress, user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import features
-from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.contracts import Contract, method_names
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+from fuzzfarm.targets.toolkit.kinds import spelled
 
+MOST_ROUNDS: Final = 2
+"""The number of runs. A second one is needed because one crash ID can hide two features."""
+LEAST_REHEARSAL_S: Final = 1.0
+CONFIRMING_S: Final = deadlines.scaled(2.0)
+"""The time after a run's budget for its start, and for confirming its last crashes."""
+_TOO_LATE: Final = "the time ended before a guided run could confirm it"
 SHARE: Final = 0.08
 """The share of a run's time for the features that are not declared."""
 LEAST_S: Final = 1.0
@@ -165,7 +183,7 @@ class _Review:
             is_sound = answer is not None and (answer.is_complete or is_late)
             if answer is not None and is_sound and saves:
                 run = self._rehearsal(jobs)
-                results = rehearsal.confirmed(
+                results = confirmed_by_rehearsal(
                     first, answer.features, run, request.open_crashes, end_s
                 )
                 answer = answer._replace(features=results)
@@ -223,7 +241,7 @@ class _Review:
         if final is None or final.is_broken:
             held, final = (), answer
         try:
-            event = saving.save(job, held, Contract.from_record(final.contract), event)
+            event = save_contract(job, held, Contract.from_record(final.contract), event)
         except FarmError as error:
             self._note_unsaved(job, str(error))
             return answer, event
@@ -280,3 +298,97 @@ def _learned(answer: SurveyAnswer, earlier: Learned, code: str) -> Learned:
     if not answer.features:
         code = earlier.code
     return Learned(time.time(), code, record, [*results.values()])
+
+
+# The trials of features are not guided by coverage. Without this run, a counterexample that only
+# the guided search finds would be the first alarm of the next night.
+def confirmed_by_rehearsal(
+    job: Job,
+    tried: Sequence[FeatureResult],
+    request: RunRequest,
+    open_crashes: Collection[str],
+    end_s: float = math.inf,
+) -> list[FeatureResult]:
+    """Return the results without the features that a run like `request` refutes.
+
+    The runs end by the monotonic time `end_s`.
+    """
+    results = {result["declaration"]: result for result in tried}
+    for number in range(MOST_ROUNDS):
+        held = features.held(results.values())
+        left_s = end_s - time.monotonic() - CONFIRMING_S
+        if not held or signals.received() or (number and left_s < LEAST_REHEARSAL_S):
+            break
+        seconds = max(min(request.seconds or math.inf, left_s), LEAST_REHEARSAL_S)
+        run = dataclasses.replace(request, selections=(_selection(job, held),), seconds=seconds)
+        failures = _failures(run, max(end_s, time.monotonic() + seconds) + CONFIRMING_S)
+        if failures is None:
+            for each in held:
+                results[each] = {**results[each], "verdict": Holding.UNDECIDED, "detail": _TOO_LATE}
+        for failure in failures or ():
+            needs = failure.judgement.needs if failure.judgement else ()
+            # An open crash happens without the features too, so it refutes none of them.
+            if key_of(failure) not in open_crashes and (line := features.last_needed(held, needs)):
+                detail = _counterexample(failure)
+                results[line] = {**results[line], "verdict": Holding.DIFFERS, "detail": detail}
+        if features.held(results.values()) == held:
+            break
+    return list(results.values())
+
+
+def _selection(job: Job, held: Sequence[str]) -> str:
+    name, options = user_code.split_options(spelled(job.selected.subject_name).argument)
+    for key, value in features.extended(job.contract.features, held).items():
+        words = value if isinstance(value, list | tuple) else [value]
+        options[key] = [word if isinstance(word, str) else json.dumps(word) for word in words]
+    return f"{job.selected.found.name}@{user_code.with_options(name, options)}"
+
+
+def _failures(request: RunRequest, end_s: float) -> list[Failure] | None:
+    """Return the failures of a run in a state directory of its own, or None if it is too late."""
+    with temporary_folder("fuzzfarm-rehearsal-") as folder:
+        with api.run(dataclasses.replace(request, home=str(folder))) as run:
+            for _ in run:
+                if signals.received():
+                    break
+                if time.monotonic() > end_s:
+                    return None
+        crashes = store.crashes(Home(folder))
+        return [crash.example.failure for crash in crashes if isinstance(crash, Crash)]
+
+
+def _counterexample(failure: Failure) -> str:
+    parts = []
+    if failure.kind == "oracle":
+        parts.append(" ".join(failure.message.split()))
+    if failure.judgement:
+        parts += failure.judgement.calls[-1:]
+    return "; ".join(parts)
+
+
+def save_contract(
+    job: Job, held: Sequence[str], shown: Contract, event: ContractChecked
+) -> ContractChecked:
+    """Save a subject with the options of its selection, and return the event with the result.
+
+    `shown` has the shape and the traits that the subject has with the features in `held`.
+    """
+    selected = job.selected
+    contract = job.contract
+    settings = FunctionSettings.of_subject(selected.subject)
+    lists = {
+        "provides": sorted({*(shown.provides - shown.lost), *event.lost}),
+        "lacks": sorted(contract.lacks),
+        "allow": list(settings.allow),
+        "only-allow": list(settings.only_allow),
+    }
+    assert selected.subject.described is not None, "the user's code is always described"
+    values = {
+        "shape": shown.shape,
+        "methods": method_names(selected.subject.described.settings) or None,
+        **{key: words for key, words in lists.items() if words},
+        **features.extended(contract.features, held),
+    }
+    argument = spelled(selected.subject_name).argument
+    saved = saved_subjects.save(selected.found.name, argument, values)
+    return event._replace(saved_in=os.path.relpath(saved.file), saved=tuple(saved.changed))

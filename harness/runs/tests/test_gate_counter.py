@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from fuzzfarm.harness.runs.run_phase import GateCounter
+from fuzzfarm.harness.runs.execution import GateCounter
 
 
 def test_stored_inputs_delay_the_counter_but_do_not_raise_its_total():

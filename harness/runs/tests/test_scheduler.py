@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.runs.time_slices import Turns
+from fuzzfarm.harness.runs.slots import Turns
 from fuzzfarm.harness.workers.scheduler import (
     BONUS,
     FIRST_S,

@@ -8,15 +8,19 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import gc
+import inspect
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence
-from types import CodeType, FrameType
-from typing import NamedTuple
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from types import CodeType, FrameType, FunctionType
+from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.workers.analysis import arc_log, defaults
+from fuzzfarm.harness.workers.analysis import arc_log
 from fuzzfarm.harness.workers.analysis.suite_log import SuiteEvent, Writer
 
+_SCALARS: Final = (int, float, complex, str, bytes)
+_EMPTY: Final = (dict, set, frozenset)
 Filter = Callable[[str, str], bool]
 """A function that takes a module's name and file, and returns whether to observe it."""
 
@@ -91,13 +95,13 @@ class LibraryTracer:
         if function.unvaried and not function.arcs.is_resumed(frame):
             arguments = frame.f_locals
             for name, default in [*function.unvaried.items()]:
-                if not defaults.is_default(arguments.get(name), default):
+                if not is_default(arguments.get(name), default):
                     self._note(SuiteEvent.VARIED, file, code.co_firstlineno, name)
                     function.unvaried.pop(name, None)
         return function.arcs.follow(frame)
 
     def _first_call(self, frame: FrameType, code: CodeType, file: str) -> _Function:
-        optional = defaults.of_code(code, frame.f_globals)
+        optional = defaults_of(code, frame.f_globals)
         for name in optional:
             self._note(SuiteEvent.OPTIONAL, file, code.co_firstlineno, name)
         on_arc = functools.partial(self._note, SuiteEvent.ARC, file)
@@ -125,3 +129,62 @@ class CallerTracer:
             yield
         finally:
             sys.settrace(None)
+
+
+def defaults_of(code: CodeType, namespace: Mapping[str, Any]) -> dict[str, object]:
+    """Return the default of each optional parameter, or nothing if the function is not found.
+
+    `namespace` is that of the function's module. The default of `**options` is an empty dictionary.
+    """
+    has_options = code.co_flags & inspect.CO_VARKEYWORDS
+    count = code.co_argcount + code.co_kwonlyargcount
+    if "<" in code.co_qualname or not (count or has_options):
+        return {}
+    function = _function_of(code, namespace)
+    if function is None:
+        return {}
+    names = reversed(code.co_varnames[: code.co_argcount])
+    defaults = dict(zip(names, reversed(function.__defaults__ or ()), strict=False))
+    defaults.update(function.__kwdefaults__ or {})
+    if has_options:
+        if code.co_flags & inspect.CO_VARARGS:
+            count += 1
+        defaults[code.co_varnames[count]] = {}
+    return defaults
+
+
+def _function_of(code: CodeType, namespace: Mapping[str, Any]) -> FunctionType | None:
+    """Return the function that has this code, without running any code of its library."""
+    first, *others = code.co_qualname.split(".")
+    found = namespace.get(first)
+    for name in others:
+        found = inspect.getattr_static(found, name, None)
+    # A property or a class method refers to its function.
+    nearby = [found, inspect.getattr_static(found, "__wrapped__", None), *gc.get_referents(found)]
+    function = _with_code(code, nearby)
+    if function is None and (code.co_name.endswith("__") or not code.co_name.startswith("_")):
+        return _with_code(code, gc.get_referrers(code))  # this searches the whole heap
+    return function
+
+
+def _with_code(code: CodeType, values: list[Any]) -> FunctionType | None:
+    functions = (value for value in values if type(value) is FunctionType)
+    return next((function for function in functions if function.__code__ is code), None)
+
+
+def is_default(value: Any, default: Any) -> bool:
+    """Return whether a value is certainly the default. No `__eq__` of the library is called.
+
+    >>> is_default([1.5, "a"], [1.5, "a"]), is_default(0, False), is_default({"a": 1}, {})
+    (True, False, False)
+    """
+    if value is default:
+        return True
+    kind = type(value)
+    if kind is not type(default):
+        return False
+    if kind in (tuple, list):
+        return len(value) == len(default) and all(map(is_default, value, default))
+    if kind in _EMPTY:
+        return not value and not default
+    return kind in _SCALARS and bool(value == default)

@@ -3,12 +3,12 @@ met."""
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import statistics
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.reports.bench.choices import ranks
 from fuzzfarm.reports.bench.choices.race import OURS, Result
 
 SIGNIFICANT: Final = 0.05
@@ -56,14 +56,14 @@ class Row:
 
     def chance(self, rival: str) -> float:
         """Return the p-value of the difference between fuzzfarm's times and a baseline's."""
-        return ranks.chance(self.times(OURS), self.times(rival))
+        return chance_of_u(self.times(OURS), self.times(rival))
 
     def verdict(self, rival: str) -> str:
         """Return whether fuzzfarm is `ahead` or `behind`, or `noise` if that is not significant."""
         if self.chance(rival) >= SIGNIFICANT:
             return "noise"
         mine, theirs = self.times(OURS), self.times(rival)
-        return "ahead" if ranks.u_of(mine, theirs) * 2 < len(mine) * len(theirs) else "behind"
+        return "ahead" if u_of(mine, theirs) * 2 < len(mine) * len(theirs) else "behind"
 
     def ratio(self, rival: str) -> float:
         """Return the baseline's median time over fuzzfarm's.
@@ -189,3 +189,41 @@ def record(rows: Sequence[Row]) -> dict[str, object]:
             for row in rows
         ],
     }
+
+
+# The p-value counts all ways to divide the observed values between the two samples. This is also
+# correct with ties, which occur whenever several runs reach the time limit.
+def u_of(one: Sequence[float], other: Sequence[float]) -> float:
+    """Return U, the number of pairs in which the value from `one` is larger. A tie counts half."""
+    return sum((a > b) + (a == b) / 2 for a in one for b in other)
+
+
+def chance_of_u(one: Sequence[float], other: Sequence[float]) -> float:
+    """Return the p-value: the chance of a U this far from its mean if the distributions are equal.
+
+    Raise ValueError if a sample is empty.
+    """
+    if not one or not other:
+        raise ValueError("both samples need values")
+    ranks = _doubled_ranks([*one, *other])
+    mean = len(one) * (len(ranks) + 1)  # the expected sum of the doubled ranks
+    far = abs(sum(ranks[: len(one)]) - mean)
+    ways: list[collections.Counter[int]] = [collections.Counter() for _ in range(len(one) + 1)]
+    ways[0][0] = 1
+    for rank in ranks:
+        for count in range(len(one), 0, -1):
+            for total, number in ways[count - 1].items():
+                ways[count][total + rank] += number
+    extreme = sum(number for total, number in ways[-1].items() if abs(total - mean) >= far)
+    return extreme / ways[-1].total()
+
+
+def _doubled_ranks(values: Sequence[float]) -> list[int]:
+    """Return twice the rank of each value.
+
+    Ties share their mean rank, so doubling gives integers.
+    """
+    ordered = sorted(values)
+    first = {value: index for index, value in reversed(list(enumerate(ordered)))}
+    count = collections.Counter(ordered)
+    return [2 * first[value] + count[value] + 1 for value in values]

@@ -7,6 +7,8 @@ import enum
 import json
 import os
 import pathlib
+import re
+import shutil
 import signal
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
@@ -15,16 +17,22 @@ from fuzzfarm.harness.planning.project_python import switch
 from fuzzfarm.harness.revisions.gate import state as gate_state
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.reports.bench import driver
-from fuzzfarm.reports.bench.subjects import drivers, own_tests, plain_harness, projects, screening
+from fuzzfarm.reports.bench.subjects import drivers, plain_harness, projects, screening
 from fuzzfarm.reports.bench.subjects.catalog import FrozenFault, Package
 from fuzzfarm.reports.bench.subjects.observing import observe
 from fuzzfarm.reports.bench.subjects.projects import Project
-from fuzzfarm.reports.bench.subjects.shown import Shown, new_groups, points_to
+from fuzzfarm.reports.bench.suites import installing, mutations
+from fuzzfarm.reports.bench.suites.cases import Suite
 from fuzzfarm.reports.bench.suites.mutations import Fault
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit.source_lines import function_at
 
+_NEW_GROUP: Final = re.compile(r"(?m)^(crash-[0-9a-f]+)  (?:new|regressed)\b")
+_LINE: Final = re.compile(r"(?m)^ *(?:raised|changed|suspected|returned|stuck) at (\S+?):(\d+)")
+LONGEST_TESTS_S: Final = 30.0
+"""The CPU seconds after which the tests count as hanging."""
 LONGEST_S: Final = 120.0
 """The CPU seconds after which a command is stopped, and counts as having found nothing."""
 SAVE_EXECUTIONS: Final = 200
@@ -138,7 +146,7 @@ class Bench:
             log = stored.with_suffix(".log")
             shown = None
             if tool is Tool.TESTS:
-                exit_code, seconds = own_tests.run(project.package, fault, self.envs, log)
+                exit_code, seconds = run_own_tests(project.package, fault, self.envs, log)
             elif tool is Tool.ATHERIS:
                 exit_code = FAILED if _atheris_finds(project, fault, seconds) else 0
             else:
@@ -211,3 +219,65 @@ def _atheris_finds(project: Project, fault: Fault, seconds: float) -> bool:
             seen.data for seen in observe(project, root, found.crashing) if not seen.is_crash
         ]
         return any(seen.is_crash for seen in observe(faulty, root, passing))
+
+
+def run_own_tests(
+    package: Package, fault: Fault, envs: pathlib.Path, log: pathlib.Path
+) -> tuple[int, float]:
+    """Return 1 if the tests fail or hang, or else 0, and their CPU seconds.
+
+    Raise FarmError if they fail without the fault.
+    """
+    suite = Suite(package.pin, package.tests, extras=tuple(package.test_needs))
+    installed = installing.prepare(suite, envs)
+    passed = log.with_name("tests-pass")
+    if not passed.exists():
+        if _pytest(installed, (), log).exit_code:
+            raise FarmError(f"the tests of {package.pin} fail without a fault: see {log}")
+        passed.touch()
+    ran = _pytest(installed, [fault], log)
+    return FAILED if ran.exit_code else 0, ran.cpu_s
+
+
+def _pytest(
+    installed: installing.Installed, faults: Sequence[Fault], log: pathlib.Path
+) -> driver.Metered:
+    with installed.scratch() as scratch, log.open("wb") as output:
+        folder = shutil.copytree(installed.sources, scratch / "sources")
+        code = folder / "src" if (folder / "src").is_dir() else folder
+        mutations.inject(faults, code)
+        options = ["-x", "-q", "-o", "addopts=", *installed.suite.tests.split()]
+        variables = installed.variables(scratch) | {"PYTHONPATH": str(code)}
+        arguments = [installed.python, "-m", "pytest", *options]
+        command = driver.Command(arguments, folder, variables, reads_stdout=True)
+        return driver.run(
+            command, driver.in_total(LONGEST_TESTS_S), lambda line: output.writelines((line, b"\n"))
+        )
+
+
+class Shown(NamedTuple):
+    """The reports of one fault."""
+
+    groups: int = 0
+    in_gate: bool = False
+    """Whether the first line that the gate shows is in the faulty function."""
+    in_replay: bool = False
+    """Whether that also holds for a replay of the crash, which has no list of changed lines."""
+
+
+def new_groups(output: str) -> list[str]:
+    """Return the first crash of each new group in the output of a gate."""
+    return _NEW_GROUP.findall(output)
+
+
+def points_to(fault: Fault, project: pathlib.Path, output: str) -> bool:
+    """Return whether the first finding in an output has its first line in the faulty function."""
+    first, *_ = re.split(r"(?m)^ *fuzz replay crash-", output)
+    found = _LINE.search(first)
+    if found is None:
+        return False
+    shown_file, shown_line = found.groups()
+    if shown_file != fault.file:
+        return False
+    file = str(project / fault.file)
+    return function_at(file, int(shown_line)) == function_at(file, fault.line)

@@ -10,12 +10,11 @@ import sys
 import time
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyharness import (
     provided_values,
     provider_calls,
-    setup_flags,
     source,
     stand_in,
     start_errors,
@@ -23,13 +22,54 @@ from fuzzfarm.targets.frontends.pyharness import (
 )
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit import large_growth
+from fuzzfarm.targets.toolkit import dictionaries, formats, large_growth
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation.fields import Field
 from fuzzfarm.targets.toolkit.references import require_metadata
 
 PORT_ATTEMPTS: Final = 300
 PORT_PAUSE_S: Final = 0.003
+
+
+class SetupFlags(NamedTuple):
+    """The values for the fields of `Callback` with these names."""
+
+    flags: Mapping[str, int]
+    words: tuple[bytes, ...] | None
+    unused: tuple[str, ...]
+
+
+def read_setup_flags(arguments: Sequence[object], settings: HarnessSettings) -> SetupFlags:
+    """Return the flags in effect. Raise FarmError if a value or the dictionary is invalid.
+
+    The command line takes precedence over `arguments`, and they over the options file.
+    """
+    flags, words, unused = dict(settings.flags), None, []
+    path, given = pathlib.Path(settings.path), settings.given
+    for argument in map(str, arguments[1:]):
+        name, has_value, value = argument[1:].partition("=")
+        if argument in settings.arguments or argument.startswith("--"):
+            continue
+        if not argument.startswith("-"):
+            seeds = {pathlib.Path(it).resolve() for it in settings.seeds}
+            is_corpus = pathlib.Path(argument).is_dir()
+            unused += [argument] * (is_corpus and pathlib.Path(argument).resolve() not in seeds)
+        elif not has_value or name in given or name in companions.NEEDLESS_FLAGS:
+            continue
+        elif name == "dict":
+            files = filter(pathlib.Path.is_file, (pathlib.Path(value), path.parent / value))
+            if file := next(files, None):
+                words = (*dictionaries.read(file), *formats.words_of(settings.format))
+            else:
+                unused.append(f"{argument}, which does not exist")
+        elif name not in companions.FLAGS:
+            unused.append(argument)
+        elif name == "malloc_limit_mb":  # the sanitizer has read it before the harness runs
+            unused += [argument] * (str(flags.get(name)) != value)
+        else:
+            flags[name] = companions.number(name, value, "atheris.Setup")
+    return SetupFlags(flags, words, tuple(unused))
 
 
 def load(record: Mapping[str, Any]) -> Callback:
@@ -157,7 +197,7 @@ class _Recorder:
     def _setup(
         self, args: Sequence[str], test_one_input: Callable[[bytes], object], **options: Any
     ) -> list[str]:
-        flags, words, unused = setup_flags.read(args, self._settings)
+        flags, words, unused = read_setup_flags(args, self._settings)
         self.callback = Callback(
             function=test_one_input,
             flags=flags,

@@ -31,3 +31,5 @@ class Avoids(Owed):
 
     path: str
     name: str | None = None
+    found: str | None = None
+    """The file that it leads to instead of being rejected."""

@@ -184,5 +184,5 @@ def require_declared(url: str, resolver: ResolverSubject) -> None:
                         "the resolver accepts a path that it declares to refuse",
                         f'{url!r} gives {found!r}, with refuses = ["{word}"]',
                         check="serve",
-                        owed=Avoids(_passed_on(url, resolver)),
+                        owed=Avoids(_passed_on(url, resolver), found=found),
                     )

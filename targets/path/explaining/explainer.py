@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import pathlib
 import re
 import urllib.parse
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.path.checks.expectations import Avoids, Inside, Names
-from fuzzfarm.targets.path.explaining import site_files
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import LINKS, Site, make
 from fuzzfarm.targets.path.interface import ResolverSubject
@@ -31,6 +31,8 @@ from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed
 from fuzzfarm.targets.toolkit.values import parts
 
+MOST_ENTRIES: Final = 12
+_SEPARATOR: Final = re.compile(r"[/\\]")
 LONGEST_USUAL: Final = 255
 """The length of the longest file name."""
 _VALID_TARGET: Final = re.compile(rb"(?:[A-Za-z0-9._~!$&'()*+,;=:@/?{}-]|%[0-9A-Fa-f]{2})*")
@@ -109,7 +111,7 @@ class _Writer(CallWriter):
 
     def explanation(self, path: str, owed: Owed, *files: str) -> Explanation:
         """Return the call for a path, after the code that creates the files which it needs."""
-        statements = site_files.statements(self._site, [path], files)
+        statements = site_statements(self._site, [path], files)
         setting = self.spelling.setting(statements=statements, definitions=[_FILE_IN])
         call = self.planned(lambda: self._shape.result_for(path))
         file = f"file_in({call})" if self._gives_record else call
@@ -132,6 +134,7 @@ class _Writer(CallWriter):
             condition = f"file and {real} == (root / {literal(owed.name)}).resolve()"
         elif owed.name is None:
             words = "a rejection"
+            files = [str(root / owed.found)] if owed.found else []
             condition = "not file"
         else:
             words = f"a rejection, or another path than {owed.name!r}"
@@ -164,3 +167,40 @@ def _needs(owed: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterator
 
 
 EXPLAINER: Final = Explainer(assess, explain, explain_sample)
+
+
+def site_statements(site: Site, paths: Iterable[str], results: Iterable[str]) -> list[str]:
+    """Return the code that makes `root`, and the entries on the way to URL paths and files."""
+    entries: dict[pathlib.Path, None] = {}
+    for path in paths:
+        once = urllib.parse.unquote(path)
+        for spelling in (path, once, urllib.parse.unquote(once)):
+            entries |= dict.fromkeys(_visited(site.strict, _SEPARATOR.split(spelling)))
+    for result in results:
+        entries |= dict.fromkeys(_visited(site.base, os.path.relpath(result, site.base).split("/")))
+    inside = [entry for entry in entries if site.base in entry.parents and entry != site.strict]
+    lines = [f"root = tmp_path / {literal(site.strict.name)}", "root.mkdir()"]
+    return lines + [_creation(entry, site) for entry in sorted(inside[:MOST_ENTRIES])]
+
+
+def _visited(folder: pathlib.Path, names: Iterable[str], links: int = 4) -> Iterator[pathlib.Path]:
+    """Yield the existing entries that a walk from a folder meets, each after its parent."""
+    for name in names:
+        entry = folder.parent if name == ".." else folder / name
+        if not os.path.lexists(entry):
+            continue  # a resolver may remove this name with a later `..`
+        yield entry
+        if entry.is_symlink() and links:
+            yield from _visited(folder, entry.readlink().parts, links - 1)
+        if os.path.isdir(entry):  # noqa: PTH112 - `Path.is_dir` raises for a loop of links
+            folder = entry.resolve()
+
+
+def _creation(entry: pathlib.Path, site: Site) -> str:
+    if site.strict in entry.parents:
+        place = f"(root / {literal(str(entry.relative_to(site.strict)))})"
+    else:
+        place = f"(tmp_path / {literal(str(entry.relative_to(site.base)))})"
+    if entry.is_symlink():
+        return f"{place}.symlink_to({literal(str(entry.readlink()))})"
+    return f"{place}.mkdir()" if entry.is_dir() else f"{place}.touch()"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 import itertools
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -16,13 +16,12 @@ from fuzzfarm.targets.toolkit.program import (
     errors,
     known_stacks,
     languages,
-    nils,
     outcomes,
     wire,
 )
 from fuzzfarm.targets.toolkit.program.connection import Connection
 from fuzzfarm.targets.toolkit.program.known_stacks import KnownStacks
-from fuzzfarm.targets.toolkit.program.operations import Operation
+from fuzzfarm.targets.toolkit.program.operations import CLOSE, NEW, Operation
 from fuzzfarm.targets.toolkit.program.outcomes import (
     Cause,
     Exchange,
@@ -34,6 +33,9 @@ from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Reply, Request, Status
 from fuzzfarm.targets.toolkit.world import surroundings
 
+NIL_MARK: Final = b" nil:"
+_EMPTY: Final = {b"nil:bytes": b"x", b"nil:list": b"[ ]", b"nil:map": b"{ }"}
+_SPARE_OBJECT: Final = 0xFFFF
 EARLY_S: Final = 0.2
 EARLY_FACTOR: Final = 10
 """A repeat of a stopped call gets `EARLY_S`, or this many times the time of the slowest call."""
@@ -271,8 +273,8 @@ class Program:
         connection = self._running()
         try:
             answer = self._answer_ahead(line) or connection.exchange(line, limit_s)
-            if nils.MARK in answer:
-                answer = nils.resolved(answer, request, lambda: self._nulls_of(request))
+            if NIL_MARK in answer:
+                answer = with_resolved_nils(answer, request, lambda: self._nulls_of(request))
             reply = wire.reply_in(answer)
         except wire.MalformedError as error:
             connection.stop()
@@ -307,7 +309,7 @@ class Program:
             connection = self._running()
             words: list[bytes] = []
             try:
-                for probe in nils.probes(self.operations[name], request):
+                for probe in nil_probes(self.operations[name], request):
                     words += connection.exchange(probe.line(), self.settings.call_seconds).split()
             except ProgramCrash:  # the checks will find this crash with an input of its own
                 connection.stop()
@@ -367,3 +369,37 @@ def _recorded(exchange: Exchange) -> Exchange:
     if outcomes.recordings:
         outcomes.recordings[-1].append(exchange)
     return exchange
+
+
+# Go's nil often means a null, and often an empty value. Calls that must give a null show which.
+def nil_probes(operation: Operation, request: Request) -> list[Request]:
+    """Return the calls that reveal the nulls of an operation, and disturb no object in use."""
+    found: list[Request] = []
+    for sample in operation.null_samples:
+        probe = request._replace(arguments=(sample,))
+        if operation.reads_stream:
+            probe = probe._replace(number=_SPARE_OBJECT)
+            creation, closing = (
+                probe._replace(operation=f"{operation.owner}.{method}", arguments=())
+                for method in (NEW, CLOSE)
+            )
+            found += (creation, probe, closing)
+        else:
+            found.append(probe)
+    return found
+
+
+def with_resolved_nils(
+    reply: bytes, request: Request, nulls: Callable[[], frozenset[bytes]]
+) -> bytes:
+    """Return a reply without nils. `nulls` returns the words in the replies to the probes.
+
+    >>> nulls = lambda: frozenset([b"nil:bytes"])
+    >>> resolved(b"ok [ nil:bytes nil:list ]", Request("parse", 0, ()), nulls)
+    b'ok [ null [ ] ]'
+    """
+    if request.number is None and reply == b"ok nil:list":
+        return b"ok null"  # no function has an empty list as its result
+    for word, empty in _EMPTY.items():
+        reply = reply.replace(word, b"null" if word in nulls() else empty)
+    return reply

@@ -10,7 +10,7 @@ import types
 import pytest
 from click.testing import CliRunner
 
-from fuzzfarm.harness.commands.doctor import command, examination, machine, toolchains
+from fuzzfarm.harness.commands.doctor import command, examination, toolchains
 from fuzzfarm.targets.discovery.registry import Broken, Found, Registry
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError
@@ -85,11 +85,11 @@ def test_the_subjects_of_built_in_targets_are_not_required() -> None:
 
 def test_a_home_that_cannot_be_written_is_reported(tmp_path: pathlib.Path) -> None:
     """The directory need not exist, but its nearest existing parent must be writable."""
-    fine, disk = machine.of_home(tmp_path / "not" / "yet")
+    fine, disk = examination.of_home(tmp_path / "not" / "yet")
     assert (fine.state, fine.required) == ("ok", True)
     assert disk.detail.endswith(" GiB free")
     (tmp_path / "file").write_text("", encoding="utf-8")
-    wrong, _ = machine.of_home(tmp_path / "file" / "home")
+    wrong, _ = examination.of_home(tmp_path / "file" / "home")
     assert wrong.state == "missing"
     assert "--home or FUZZ_HOME" in wrong.remedy
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from fuzzfarm.harness.engines.byte_mutation import repeat_rules
+from fuzzfarm.harness.engines.byte_mutation import repeats
 from fuzzfarm.harness.engines.byte_mutation.tests.subjects import Trial
 
 CORPUS = (b"a=(b;c);d=(e);", b"x;y", b"(1,2)", b"k=v")
@@ -50,6 +50,6 @@ def test_a_parent_whose_children_mostly_fail_gets_less_but_not_nothing():
     [([b"Qab", b"Qc", b"Qxyz"], (b"\xf5Q",)), ([b"ab", b"cd", b"ef"], None)],
 )
 def test_a_rule_needs_something_that_only_failing_inputs_share(failing, parts):
-    passing = [*map(repeat_rules.outline, (b"aQ", b"bQc", b"ab", b"xyz"))]
-    rule = repeat_rules.learn([*map(repeat_rules.outline, failing)], passing)
+    passing = [*map(repeats.outline, (b"aQ", b"bQc", b"ab", b"xyz"))]
+    rule = repeats.learn_rule([*map(repeats.outline, failing)], passing)
     assert (rule and rule.parts) == parts

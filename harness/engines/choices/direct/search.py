@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
+import math
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
@@ -10,7 +12,6 @@ from fuzzfarm.harness.engines.choices.cases import stored
 from fuzzfarm.harness.engines.choices.direct import mutations, operands
 from fuzzfarm.harness.engines.choices.direct.catalog import Catalog
 from fuzzfarm.harness.engines.choices.direct.draws import Draws, Style
-from fuzzfarm.harness.engines.choices.direct.failures import Failures
 from fuzzfarm.harness.engines.choices.direct.frontier import (
     MARKS,
     CaseCoverage,
@@ -22,11 +23,15 @@ from fuzzfarm.harness.engines.choices.direct.nodes import Node, NodeIndex
 from fuzzfarm.harness.engines.choices.direct.runner import CaseResult, DirectRunner
 from fuzzfarm.harness.engines.choices.explore import EARLY, Explorer, is_cheap
 from fuzzfarm.harness.engines.choices.pool import PooledCase
+from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
+from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.targets.support.libraries.hypothesis_internals import calls
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import ConjectureData, Status
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes
 from fuzzfarm.targets.toolkit import costs
 
+ALWAYS: Final = 5
+"""The number of occurrences of a failure that are all replayed."""
 MUTANTS: Final = 6
 """The number of mutants for each choice of a lead."""
 REPAIR: Final = 0.2
@@ -301,3 +306,43 @@ def _aimed(lead: Lead, parent: NodeIndex, draws: Draws) -> Node | None:
     if lead.is_final_state and draws.random() < 0.7:
         return mutations.extended(parent, draws)
     return None
+
+
+@dataclasses.dataclass(slots=True)
+class FailureHistory:
+    """The occurrences of one failure."""
+
+    fingerprint: str | None = None
+    """The result of the latest replay, if that has failed."""
+    count: int = 0
+    size: float = math.inf
+    in_all: int = -1
+    """The branches that every occurrence has taken, as bits."""
+    in_any: int = 0
+
+    def add(self, branches: int, size: int) -> bool:
+        """Count an occurrence, and return whether it is new, smaller, or may have another cause."""
+        self.count += 1
+        differs = bool(self.in_all & ~branches or branches & ~self.in_any)
+        is_smaller = size < self.size
+        self.in_all &= branches
+        self.in_any |= branches
+        self.size = min(size, self.size)
+        # A second cause may take the same branches, so replays go on, but ever more rarely.
+        is_square = math.isqrt(self.count) ** 2 == self.count
+        is_due = self.count <= ALWAYS or is_square
+        return differs or is_smaller or is_due or self.fingerprint is None
+
+
+class Failures:
+    """The failures of one test, by their code locations and messages."""
+
+    def __init__(self) -> None:
+        self._known: dict[object, FailureHistory] = {}
+
+    def like(self, error: BaseException) -> FailureHistory:
+        """Return the earlier occurrences of an error."""
+        let_go(error)
+        if len(self._known) >= MAX_PATHS:
+            self._known.clear()
+        return self._known.setdefault(path_of(error), FailureHistory())

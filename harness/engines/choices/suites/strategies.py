@@ -7,6 +7,7 @@ beside the other strategies, which make many times as many test cases.
 
 from __future__ import annotations
 
+import collections
 import functools
 import math
 import os
@@ -14,18 +15,28 @@ import random
 from collections.abc import Callable
 from typing import Any, Final
 
+from hypothesis import HealthCheck, Phase
+
 from fuzzfarm.harness.engines.choices.mixture import Mixture, Plain
 from fuzzfarm.harness.engines.choices.plain_runs import PlainRuns
 from fuzzfarm.harness.engines.choices.search import CaseSearch
-from fuzzfarm.harness.engines.choices.suites.first_run import ENOUGH_VALID, FirstRun
+from fuzzfarm.harness.engines.choices.suites import objections
 from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
+    Status,
     choices_from_bytes,
     database_of,
     fixed_random,
 )
 
+ENOUGH_VALID: Final = 10
+"""The number of valid test cases with which Hypothesis ends its health checks."""
+_CHECKS: Final = {
+    Status.INVALID: (50, HealthCheck.filter_too_much),
+    Status.OVERRUN: (20, HealthCheck.data_too_large),
+}
+"""The number of test cases with a status that fails each health check, as in Hypothesis."""
 FIRST_EXAMPLES: Final = 1000
 """The most test cases of the first run that come before any guided one."""
 MAX_SAVED: Final = 20
@@ -120,3 +131,49 @@ class ExampleDatabase:
         entries = () if self._database is None else self._database.fetch(self._key)
         smallest = sorted(entries, key=lambda entry: (len(entry), entry))[:MAX_SAVED]
         return [choices for choices in map(choices_from_bytes, smallest) if choices is not None]
+
+
+# Hypothesis's own health checks cannot be used: they begin anew in each time slice, and they would
+# end a search that may still find bugs.
+class FirstRun:
+    """The outcomes of the test cases that plain pytest would give one `@given` call."""
+
+    def __init__(self, settings: Any) -> None:
+        self._suppressed = settings.suppress_health_check
+        self._counts = collections.Counter[Status]()
+        self._is_open = Phase.generate in settings.phases
+        self.objection = ""
+        """The reason why Hypothesis rejects the test, or "" if none is known."""
+        self.has_passed = False
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the result is still unknown."""
+        return self._is_open and not self.objection
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether test cases were rejected, but too few have run to decide."""
+        valid = self._counts[Status.VALID]
+        has_checks = any(check not in self._suppressed for _, check in _CHECKS.values())
+        needed = ENOUGH_VALID if has_checks else 1
+        return self.is_open and valid < min(needed, self._counts.total())
+
+    def count(self, status: Status) -> None:
+        """Record a test case that has neither failed nor skipped the test."""
+        self._counts[status] += 1
+        if self.is_open and status in _CHECKS and self._counts[Status.VALID] < ENOUGH_VALID:
+            limit, check = _CHECKS[status]
+            if self._counts[status] >= limit and check not in self._suppressed:
+                self.objection = objections.UNHEALTHY.format(check.name)
+
+    def abandon(self) -> None:
+        """Record a failure or a skip, with which pytest would end the test."""
+        self._is_open = False
+
+    def finish(self, *, is_complete: bool) -> None:
+        """Record the end of the run. One with a very large `max_examples` is not completed."""
+        if self.is_open and not self._counts[Status.VALID]:
+            self.objection = objections.UNSATISFIABLE
+        self.has_passed |= self.is_open and is_complete
+        self._is_open = False

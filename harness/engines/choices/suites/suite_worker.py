@@ -19,6 +19,7 @@ from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.search import (
     COUNTED_PER_S,
     CaseSearch,
+    Reach,
     Surroundings,
     words,
 )
@@ -28,7 +29,6 @@ from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFa
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
 from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, Strategies
-from fuzzfarm.harness.engines.choices.suites.suite_coverage import SuiteCoverage
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
@@ -412,3 +412,28 @@ class SuiteEngine:
             **self._coverage.total()._asdict(),
         )
         self._channel.send(coverage)
+
+
+class SuiteCoverage:
+    """The coverage of a suite, in which a branch counts once however many tests reach it."""
+
+    def __init__(self) -> None:
+        self._reaches: dict[CaseSearch, Reach] = {}
+        self._measured: set[int] = set()
+        self._remembered: dict[CaseSearch, set[int]] = {}
+
+    def update(self, search: CaseSearch) -> None:
+        """Take over the present coverage of one search."""
+        self._reaches[search] = search.reach()
+        measured, self._remembered[search] = search.branch_keys()
+        self._measured |= measured
+
+    def total(self) -> Reach:
+        """Return the figures of all searches. Features and states belong to one test each."""
+        remembered = set[int]().union(*self._remembered.values()) - self._measured
+        return Reach(
+            edges=len(self._measured) + len(remembered),
+            features=sum(reach.features for reach in self._reaches.values()),
+            remembered=len(remembered),
+            states=sum(reach.states for reach in self._reaches.values()),
+        )

@@ -12,7 +12,7 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.harness.engines.go import overlay
+from fuzzfarm.harness.engines.go import building
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.frontends.gofuzz import values
@@ -170,7 +170,7 @@ def test_the_memory_of_gos_coordinator_does_not_count_for_its_worker(farm):
 def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
     (tmp_path / "src/testing").mkdir(parents=True)
     (tmp_path / "src/testing/fuzz.go").write_text("package testing\n")
-    assert overlay.write(tmp_path, tmp_path / "hooks") is None
+    assert building.write_overlay(tmp_path, tmp_path / "hooks") is None
 
 
 @pytest.mark.integration

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import collections
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.focus import Trace
@@ -14,11 +14,11 @@ from fuzzfarm.harness.engines.programs.differences.comparisons import (
     DiffLog,
     DiffTotals,
 )
-from fuzzfarm.harness.engines.programs.differences.expectations import tests_expecting
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
 from fuzzfarm.harness.engines.programs.differences.suspects import Suspects, shape_of
 from fuzzfarm.harness.engines.programs.model.knowledge import KnownProgram
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rank, Rule, RuleVerdict
+from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, simpler_programs
@@ -37,10 +37,12 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     loads,
     uses_stand_in,
 )
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import assertions
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
 from fuzzfarm.targets.support.effort import clock
 
+_FALSE = ("False", "None", "0", "0.0", "''", "b''", "[]", "()", "{}", "set()")
 SHRINK_TRIES, SLOW_TRIES = 400, 15
 """The number of candidates for shrinking a difference, and for one that takes long."""
 SHRINK_S: Final = 0.5
@@ -364,3 +366,31 @@ def _ignores_member(with_member: ProgramOutcome, without: ProgramOutcome) -> boo
     states = [(slot, state) for slot, state in with_member.arguments if slot in shared]
     is_same = (with_member.errors, with_member.result) == (without.errors, without.result)
     return is_same and dict(states) == shared and not was_called
+
+
+def tests_expecting(calls: Iterable[Call], difference: Difference) -> list[str]:
+    """Return the keys of the tests that would notice a difference, given their equal calls."""
+    return sorted({call.check.test for call in calls if call.check and _notices(call, difference)})
+
+
+def _notices(call: Call, difference: Difference) -> bool:
+    assert call.check is not None, "the call is from an edited test"
+    direction, aspects, mismatch = difference.direction, call.check.aspects, difference.mismatch
+    if direction in (outcomes.CRASH, outcomes.REJECTS, outcomes.EXCEPTION):
+        return bool(call.error)
+    if direction in (outcomes.HANG, outcomes.SLOWER):
+        return False
+    if direction == outcomes.WARNS:
+        return assertions.WARNING in aspects
+    if direction != outcomes.RESULT or mismatch is None or assertions.VALUE in aspects:
+        return True
+    path, old, new = mismatch
+    if assertions.TYPE in aspects and difference.is_cosmetic:
+        return True
+    if path != values.HOLE:
+        return False
+    has_other_type = (type(old), values.class_name(old)) != (type(new), values.class_name(new))
+    if assertions.TYPE in aspects and has_other_type:
+        return True
+    has_other_truth = (values.written(old) in _FALSE) != (values.written(new) in _FALSE)
+    return assertions.TRUTH in aspects and has_other_truth

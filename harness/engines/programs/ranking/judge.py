@@ -7,34 +7,39 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.engines.programs.model.causes import features_of
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram, Place
-from fuzzfarm.harness.engines.programs.model.learning import Properties
+from fuzzfarm.harness.engines.programs.model.learning import Learned, Properties
 from fuzzfarm.harness.engines.programs.model.sites import ITERATOR, is_large
 from fuzzfarm.harness.engines.programs.ranking import (
     call_doubts,
     error_doubts,
     evidence,
-    mistake_doubts,
     program_doubts,
-    property_doubts,
     value_doubts,
 )
-from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
-from fuzzfarm.harness.engines.programs.ranking.value_doubts import is_new_text
+from fuzzfarm.harness.engines.programs.ranking.failed import DEEP, FailedStep
+from fuzzfarm.harness.engines.programs.ranking.value_doubts import about, is_new_text
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Effect, Reason, Rule, RuleVerdict
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
     COPY,
     MAKE,
     METHOD,
     Program,
+    Property,
+    Step,
     tag_of,
     uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 
+_MISCALLED: Final = re.compile(r"required \S+ argument|expected at most|takes .* argument")
+_KEYWORD: Final = re.compile(r"multiple values|given by name|unexpected keyword argument '(\w*)'")
+_MIXED: Final = re.compile(r"not supported between|unsupported operand|can only concatenate")
 JUNK: Final = "some other text"
 CONTROLS: Final = 3
 """The number of the tests' inputs that are tried in place of the one on which a reader fails."""
@@ -92,8 +97,8 @@ class Judge:
             if learned is None or not learned.applies_after(program.steps[-1]):
                 return RuleVerdict.of(Rule.NOT_SELECTED.reason())
             verdict = verdict.plus(
-                property_doubts.of_restriction(program.prop, program.steps[-1], self._runner),
-                property_doubts.of_property(program, learned),
+                doubts_of_restriction(program.prop, program.steps[-1], self._runner),
+                doubts_of_property(program, learned),
             )
             if not isinstance(error, Hang | MemoryError):
                 is_unreadable = self._runner.current() is not None
@@ -136,7 +141,7 @@ class Judge:
     def _of_call(self, failed: FailedStep) -> Iterator[Reason]:
         yield from error_doubts.of_error(failed)
         if isinstance(failed.error, MISTAKES):
-            yield from mistake_doubts.of_mistake(failed)
+            yield from doubts_of_mistake(failed)
         if error_doubts.is_shared(self._runner, failed.error):
             yield Rule.SHARED_ERROR.reason()
 
@@ -247,3 +252,130 @@ class Judge:
         if is_usual and (has_failed or rejection is not None):
             return Rule.USUAL_ANSWER.reason(error=kind.__name__)
         return None
+
+
+def doubts_of_mistake(failed: FailedStep) -> Iterator[Reason]:
+    """Yield the doubts about a call that has raised one of `MISTAKES`."""
+    if _is_miscalled(failed) or _lacks_usual_keyword(failed):
+        yield Rule.OTHER_ARGUMENTS.reason(name=failed.step.attribute)
+    words = set(re.findall(r"\w+", failed.message))
+    blamed = [place for place in failed.places if place.kind.__name__ in words]
+    kinds, steps = {place.kind for place in blamed}, {place.path[0] for place in blamed}
+    if _MIXED.search(failed.message) and len(kinds) > 1 and len(steps) > 1:
+        yield about(Rule.MIXED_TYPES, blamed[-1])
+    for place in blamed:
+        if _is_one_of_several_types(place, failed.depth):
+            yield about(Rule.MIXED_TYPES, place)
+        elif _is_new_for_callable(place, failed):
+            yield about(Rule.NEW_TYPE, place)
+    for place in failed.places:
+        if place.site.is_unknown:
+            yield about(Rule.UNKNOWN_TYPE, place)
+    if _lacks_attribute(failed) or _follows_new_option(failed):
+        yield Rule.OTHER_STATE.reason()
+
+
+def _is_miscalled(failed: FailedStep) -> bool:
+    """Return whether the call has passed its arguments on to a function that takes others."""
+    signature = failed.known.signature
+    is_passed_on = signature.rest or not signature.is_tested or failed.depth < DEEP
+    if is_passed_on and _MISCALLED.search(failed.message):
+        return True
+    keyword = _KEYWORD.search(failed.message)
+    if keyword is None:
+        return False
+    return keyword[1] is None or any(place.value == keyword[1] for place in failed.places)
+
+
+def _tested_steps(failed: FailedStep) -> list[Step]:
+    return [sample.program.steps[-1] for sample in failed.known.recorded]
+
+
+def _lacks_usual_keyword(failed: FailedStep) -> bool:
+    """Return whether None has caused the error, and the tests always add another keyword."""
+    if "NoneType" not in failed.message:
+        return False
+    given = set(failed.step.keywords)
+    for name in given:
+        tested = [set(step.keywords) for step in _tested_steps(failed) if name in step.keywords]
+        if tested and set.intersection(*tested) - given:
+            return True
+    return False
+
+
+def _is_one_of_several_types(place: Place, depth: int) -> bool:
+    """Return whether a parameter takes several types, of which not all need suit every call."""
+    _, value, kind, site = place
+    if value is None and site.default is not None:
+        return True
+    if site.members == [kind] or (kind in (str, bytes) and kind in site.members):
+        return False
+    if len(site.members) > 1 and value is not None:
+        return True
+    is_in_document = site.is_open and site.parent is not None and depth >= DEEP
+    if is_in_document:
+        return kind not in site.kinds
+    return site.is_open or len(site.kinds) > 1
+
+
+def _is_new_for_callable(place: Place, failed: FailedStep) -> bool:
+    """Return whether only the tests of a related class pass an argument of this type."""
+    tested = _tested_steps(failed)
+    is_argument = place.path[:-1] == (len(failed.program.steps) - 1,)
+    if not (tested and is_argument) or place.site.members == [place.kind]:
+        return False
+    forms = {(type(value), tag_of(value)) for step in tested for _, value in step.slots()}
+    return (type(place.value), tag_of(place.value)) not in forms
+
+
+def _lacks_attribute(failed: FailedStep) -> bool:
+    """Return whether a method seems to need an attribute that another method sets."""
+    owner = failed.known.member.owner
+    if owner is None or not isinstance(failed.error, AttributeError):
+        return False
+    return not failed.known.recorded or (isinstance(failed.error.obj, owner) and failed.depth <= 1)
+
+
+def _follows_new_option(failed: FailedStep) -> bool:
+    """Return whether the tests make the call, but never on an object with these options."""
+    tested = {
+        feature for sample in failed.known.recorded for feature in features_of(sample.program)
+    }
+    earlier = features_of(Program(failed.program.steps[:-1]))
+    return bool(tested) and any(feature.keyword and feature not in tested for feature in earlier)
+
+
+def doubts_of_property(program: Program, learned: Learned) -> Reason | None:
+    """Return the doubt that follows from the calls for which the property has held."""
+    if learned.doubt:
+        return learned.doubt.reason()
+    new = [feature for feature in features_of(program) if feature not in learned.features]
+    if _is_model(learned.candidate.prop):  # only an option may change the rules of a container
+        if _has_two_spellings(program):  # many containers ignore the case of their keys
+            return Rule.NEW_USE.reason(name=properties.short(program.steps[-1].name))
+        new = [feature for feature in new if feature.keyword]
+    elif learned.candidate.is_protocol:  # it holds in any state of a properly made object
+        makers = {step.key for step in program.steps if step.kind == CALL}
+        new = [feature for feature in new if not feature.keyword and feature.call in makers]
+    if new:
+        return Rule.NEW_USE.reason(name=properties.short(new[0].call))
+    return None
+
+
+def doubts_of_restriction(prop: Property, step: Step, runner: Runner) -> Reason | None:
+    """Return a doubt if a container has just rejected on purpose what the standard one takes."""
+    # Python's own complaint about a call means that the signatures differ.
+    is_meant = runner.rejection is not None and runner.rejection.rule != rejections.NATIVE
+    is_lookup = isinstance(runner.error, LookupError) or step.attribute in ("remove", "index")
+    if _is_model(prop) and is_meant and not is_lookup:
+        return Rule.RESTRICTED.reason(name=step.attribute)
+    return None
+
+
+def _has_two_spellings(program: Program) -> bool:
+    texts = {value for _, value in program.values() if type(value) is str}
+    return len({text.casefold() for text in texts}) < len(texts)
+
+
+def _is_model(prop: Property) -> bool:
+    return prop.kind in (properties.CONTENTS, properties.RESULT)

@@ -13,7 +13,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.engines.wire.operands import Replacements
-from fuzzfarm.harness.engines.wire.throttle import Throttle
+from fuzzfarm.harness.engines.wire.search import Throttle
 from fuzzfarm.harness.engines.wire.words import WordList
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, named
 from fuzzfarm.targets.discovery.registry import discover

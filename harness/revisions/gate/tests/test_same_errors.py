@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.revisions.gate.same_errors import is_alike
+from fuzzfarm.harness.revisions.gate.base_replay import fails_alike
 
 
 def failure(function, text):
@@ -26,4 +26,4 @@ def failure(function, text):
     ],
 )
 def test_the_error_decides_and_not_its_location(before, now, expected):
-    assert is_alike(failure("head", now), failure("first", before), ("shop",)) == expected
+    assert fails_alike(failure("head", now), failure("first", before), ("shop",)) == expected

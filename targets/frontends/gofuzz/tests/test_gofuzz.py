@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
-from fuzzfarm.targets.frontends.gofuzz import constraints, source, values
+from fuzzfarm.targets.frontends.gofuzz import source, values
 from fuzzfarm.targets.frontends.gofuzz.describing import describe
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -94,7 +94,7 @@ def test_a_wrong_name_is_explained(text, message):
 )
 def test_build_constraints_follow_the_tags(monkeypatch, line, is_built):
     monkeypatch.setenv("GOFLAGS", "-mod=mod -tags=big,slow")
-    assert constraints.is_built("a_test.go", f"//go:build {line}\n\npackage a\n") == is_built
+    assert source.is_built("a_test.go", f"//go:build {line}\n\npackage a\n") == is_built
 
 
 def test_the_project_is_the_module_path(module):

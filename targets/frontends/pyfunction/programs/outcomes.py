@@ -8,17 +8,20 @@ import os
 import re
 import sys
 import tempfile
-from collections.abc import Container, Mapping, Sequence
+import traceback
+import warnings
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
-from fuzzfarm.targets.frontends.pyfunction.programs import callbacks, emitted_warnings, user_code
-from fuzzfarm.targets.frontends.pyfunction.programs.emitted_warnings import Emitted
+from fuzzfarm.targets.frontends.pyfunction.programs import callbacks, user_code
 from fuzzfarm.targets.frontends.pyfunction.programs.program import APPLY, COPY, Program, Step
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.values import scratch_folder
 
+Emitted = dict[str, tuple[int, str]]
+"""For the name of each category, the index of the step and the message of its first warning."""
 RETURNED = "returned"
 REJECTED = "rejected"
 FAILED = "failed"
@@ -124,7 +127,7 @@ class Observer:
     def watching(self) -> contextlib.AbstractContextManager[None]:
         """Return the context in which a program must run for its outcome to have its warnings."""
         self._warnings = {}
-        return emitted_warnings.collected(self._warnings, lambda: len(self._runner.results))
+        return collected_warnings(self._warnings, lambda: len(self._runner.results))
 
     def outcome(self, error: BaseException | None, cpu_s: float) -> ProgramOutcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
@@ -301,3 +304,29 @@ def _of_values(
 
 def _is_cosmetic(found: values.Mismatch) -> bool:
     return found.path.startswith(("repr(", "type("))
+
+
+@contextlib.contextmanager
+def collected_warnings(emitted: Emitted, current_step: Callable[[], int]) -> Iterator[None]:
+    """Add the warnings of a block to `emitted`, instead of printing or raising them."""
+
+    def note(message: Warning | str, category: type[Warning], *_: object, **__: object) -> None:
+        if category.__name__ in emitted:
+            return
+        text = str(message).strip().partition("\n")[0]
+        if not _is_noise(category, text):
+            emitted[category.__name__] = current_step(), text
+
+    with warnings.catch_warnings(action="always"):
+        warnings.showwarning = note
+        yield
+
+
+def _is_noise(category: type[Warning], text: str) -> bool:
+    """Return whether an import or the garbage collector decides when a warning appears."""
+    if issubclass(category, ResourceWarning) or text.endswith("was never awaited"):
+        return True
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        if frame.f_code.co_name in ("__del__", "_find_and_load"):
+            return True
+    return False

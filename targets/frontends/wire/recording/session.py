@@ -10,15 +10,17 @@ import subprocess
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.wire.recording.proxy import Proxy
 from fuzzfarm.targets.frontends.wire.recording.transcripts import Recording
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import HOST, Server
 from fuzzfarm.targets.toolkit.servers.settings import filled
+from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, SEND
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
+CONNECT_S: Final = deadlines.scaled(10.0)
+_READ_BYTES: Final = 1 << 16
 POLL_S: Final = 0.02
 LAST_REPLIES_S: Final = 1.0
 STOP_S: Final = deadlines.scaled(3.0)
@@ -102,3 +104,58 @@ def _stop(client: subprocess.Popen[bytes]) -> None:
     except subprocess.TimeoutExpired:
         client.kill()
         client.wait()
+
+
+class Proxy:
+    """The handler of client connections. `address` returns where the server listens."""
+
+    def __init__(self, address: Callable[[], tuple[str, int]], recording: Recording) -> None:
+        self._address = address
+        self._recording = recording
+        self._tasks: set[asyncio.Task[None]] = set()
+        self.refused = 0
+        """The number of connections that the server did not accept."""
+
+    def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        """Serve a new client in the background."""
+        task = asyncio.create_task(self._serve(reader, writer))
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def finish(self, limit_s: float) -> None:
+        """Let the open connections end for up to `limit_s` seconds, and then close them."""
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=limit_s)
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer):
+            try:
+                opening = asyncio.open_connection(*self._address())
+                replies, requests = await asyncio.wait_for(opening, CONNECT_S)
+            except OSError:
+                self.refused += 1
+                return
+            number = self._recording.connected()
+            try:
+                await asyncio.gather(
+                    self._pass_on(reader, requests, number, SEND),
+                    self._pass_on(replies, writer, number, RECEIVE),
+                )
+            finally:
+                requests.close()
+                self._recording.closed(number)
+
+    async def _pass_on(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, number: int, way: str
+    ) -> None:
+        try:
+            while data := await reader.read(_READ_BYTES):
+                self._recording.add(number, way, data)
+                writer.write(data)
+                await writer.drain()
+            writer.write_eof()
+        except OSError:  # one side has reset the connection, so the other must notice that too
+            writer.close()

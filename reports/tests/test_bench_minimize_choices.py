@@ -8,7 +8,7 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import Phase, find, settings
 
-from fuzzfarm.triage.minimize.formats.choices import minimize_choices
+from fuzzfarm.reports.bench.minimize_choices import minimize_choices
 
 
 def test_a_list_of_numbers_becomes_the_one_that_matters() -> None:
