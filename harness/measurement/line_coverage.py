@@ -26,7 +26,7 @@ from fuzzfarm.harness.runs.confirmation.rechecks import names_of
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers import failing_inputs
 from fuzzfarm.harness.workers.analysis import arc_log, line_tracer
-from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
+from fuzzfarm.harness.workers.timing.time_limit import HANG_S
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 

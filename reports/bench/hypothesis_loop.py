@@ -10,7 +10,6 @@ from __future__ import annotations
 import hashlib
 import itertools
 import pathlib
-import signal
 import sys
 import traceback
 from collections.abc import Callable
@@ -20,14 +19,11 @@ from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing.time_limit import TooLongError, cpu_limit
 from fuzzfarm.targets.toolkit.references import load
 
 ROUND = 5000
 """The number of examples in one round. Each round uses a new random seed."""
-
-
-class _Hang(BaseException):
-    """Raised when an example exceeds the check's timeout."""
 
 
 def main(arguments: list[str]) -> int:
@@ -64,28 +60,21 @@ def recording(spec: Spec, loaded: Loaded) -> Callable[[bytes], None]:
     memory = last_input.create(folder, max_size_bytes)
     seen: set[str] = set()
 
-    def interrupt(_number: int, _frame: object) -> None:
-        raise _Hang
-
-    signal.signal(signal.SIGVTALRM, interrupt)
-
     def check(data: bytes) -> None:
         data = data[:max_size_bytes]
         start = last_input.HEADER_BYTES
         memory[start : start + len(data)] = data
         memory[: last_input.COUNT_AT] = (len(data) + 1).to_bytes(8, "little")
-        signal.setitimer(signal.ITIMER_VIRTUAL, timeout_s)
         try:
-            loaded.run(data, loaded.adapter)
-        except (Exception, _Hang) as error:  # the benchmark records every kind of failure
+            with cpu_limit(timeout_s):
+                loaded.run(data, loaded.adapter)
+        except (Exception, TooLongError) as error:  # the benchmark records every kind of failure
             where = traceback.extract_tb(error.__traceback__)[-1]
             name = f"{type(error).__name__}:{where.filename}:{where.lineno}:{str(error)[:60]}"
             if name not in seen and len(seen) < 500:
                 seen.add(name)
                 digest = hashlib.sha256(data).hexdigest()
                 (folder / f"failed-{digest}").write_bytes(data)
-        finally:
-            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
     return check
 

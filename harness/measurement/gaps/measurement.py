@@ -26,8 +26,8 @@ from fuzzfarm.harness.measurement.native_coverage import measuring
 from fuzzfarm.harness.measurement.native_coverage import pages as native_pages
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
 from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
+from fuzzfarm.harness.workers.timing.time_limit import HANG_S
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import sources_of
 from fuzzfarm.targets.support import progress

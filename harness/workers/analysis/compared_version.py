@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.workers import confinement, limits, startup
-from fuzzfarm.harness.workers.analysis import counted_work, time_limit
+from fuzzfarm.harness.workers.analysis import counted_work
 from fuzzfarm.harness.workers.analysis.work_meter import TooMuchWorkError, WorkMeter
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol.comparisons import (
@@ -41,6 +41,7 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
     source_of,
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.kit import acceptance, transcripts, trial_cases
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.comparing import Comparison
@@ -129,7 +130,6 @@ class _Version:
         self._meter = WorkMeter(self._code.is_own, setup.focus)
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         limits.limit_unwatched_memory(loaded.check.memory_mib)
-        time_limit.install()
         resource.deterministic = True
         resource.every = resource.NEVER  # measuring the growth of work takes seconds
 

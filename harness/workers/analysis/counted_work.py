@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from types import FrameType
 from typing import Final
 
-from fuzzfarm.harness.workers.analysis import time_limit
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.kit import trial_cases
 from fuzzfarm.targets.toolkit.kinds import Machine
 from fuzzfarm.targets.toolkit.program.calling import Program

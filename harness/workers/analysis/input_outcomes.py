@@ -24,10 +24,10 @@ from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.meaning import Meaning, Value, digest
 from fuzzfarm.harness.workers import confinement, limits, servers, startup, stored_values
-from fuzzfarm.harness.workers.analysis import time_limit
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers, case_log
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 from fuzzfarm.targets.support.errors import FarmError
@@ -101,7 +101,6 @@ def _run_all(spec: Spec, inputs: list[bytes], required: int, limit_s: float) -> 
     runner = _InputRunner(loaded, folder / _MEANINGS)
     confinement.begin_executing(spec, folder)
     limits.limit_unwatched_memory(loaded.check.memory_mib)
-    time_limit.install()
     end_s = now_s() + limit_s
     with (folder / _RESULTS).open("w", encoding="ascii", buffering=1) as file:
         for number, data in enumerate(inputs):
@@ -157,11 +156,8 @@ class _InputRunner:
 
     def _fingerprint_of(self, execute: Callable[[], object]) -> str:
         try:
-            time_limit.start(time_limit.HANG_S)
-            try:
+            with time_limit.for_one_case(time_limit.HANG_S):
                 execute()
-            finally:
-                time_limit.stop()
         except BaseException as error:  # any exception from the check is a failure
             return fingerprint(servers.failure_of(error), self._loaded.own)
         return ""

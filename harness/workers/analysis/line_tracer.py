@@ -9,6 +9,7 @@ Exceptions are ignored, and an input that hangs is interrupted.
 
 from __future__ import annotations
 
+import contextlib
 import importlib.util
 import os
 import pathlib
@@ -17,11 +18,12 @@ import threading
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.workers import confinement, limits, server_probes
-from fuzzfarm.harness.workers.analysis import arc_log, time_limit
+from fuzzfarm.harness.workers.analysis import arc_log
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers, last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import FarmError
@@ -108,7 +110,6 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
         for data in input_sequences.split(sequence)
     ]
     memory = last_input.create(folder, max((len(data) for _, data in inputs), default=0))
-    time_limit.install()
     limits.limit_unwatched_memory(loaded.check.memory_mib)
     begun = set[int]()
     with (folder / POSITION).open("wb") as position:
@@ -125,13 +126,9 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
 
 
 def _execute(loaded: Loaded, data: bytes, limit_s: float) -> None:
-    time_limit.start(limit_s)
-    try:
+    # A failing input still counts towards coverage.
+    with contextlib.suppress(BaseException), time_limit.for_one_case(limit_s):
         loaded.run(data, loaded.adapter)
-    except BaseException:  # a failing input still counts towards coverage
-        return
-    finally:
-        time_limit.stop()
 
 
 if __name__ == "__main__":

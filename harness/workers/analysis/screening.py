@@ -12,10 +12,10 @@ import pathlib
 import signal
 
 from fuzzfarm.harness.workers import confinement, limits, startup
-from fuzzfarm.harness.workers.analysis import time_limit
 from fuzzfarm.harness.workers.loading import load_job
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import resource
 
@@ -43,15 +43,11 @@ def _passing(spec: Spec, inputs: list[bytes]) -> list[int]:
     startup.loaded()
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
     limits.limit_unwatched_memory(loaded.check.memory_mib)
-    time_limit.install()
     passing = []
     for number, data in enumerate(inputs):
         with contextlib.suppress(BaseException):  # any exception from the check is a failure
-            time_limit.start(time_limit.HANG_S)
-            try:
+            with time_limit.for_one_case(time_limit.HANG_S):
                 loaded.run(data, loaded.adapter)
-            finally:
-                time_limit.stop()
             passing.append(number)
     loaded.shut_down()
     return passing

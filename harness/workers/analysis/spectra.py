@@ -12,7 +12,6 @@ import collections
 import contextlib
 import dataclasses
 import functools
-import heapq
 import linecache
 import os
 import pathlib
@@ -29,10 +28,12 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.workers import confinement, limits, servers, startup
 from fuzzfarm.harness.workers.analysis.near_misses import variants_of
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer, Step
+from fuzzfarm.harness.workers.instrumentation.spectrum import Passing, shared
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import last_input, spectra
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.spectra import CrashToExamine, Jump, SpectraRequest, Spectrum
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import resource
 
@@ -61,10 +62,6 @@ _WORD: Final = re.compile(rb"[A-Za-z_]{2,40}")
 Feature = Step | str
 
 
-class _AbandonedError(BaseException):
-    """The execution took too long. It is no Exception, so that the subject does not catch it."""
-
-
 class _Study:
     """The executions for one request, and their results."""
 
@@ -80,11 +77,9 @@ class _Study:
         confinement.begin_executing(spec, self._folder)
         self._memory = last_input.create(self._folder, LARGEST_BYTES)
         self._passed: set[tuple[str, bytes]] = set()
-        self._passing = collections.Counter[Feature]()
-        self._of_check: dict[str, collections.Counter[Feature]] = collections.defaultdict(
-            collections.Counter
-        )
-        """The same counts for each check alone. The feature "" counts all its passing inputs."""
+        self._passing = Passing[Feature]()
+        self._of_check: dict[str, Passing[Feature]] = collections.defaultdict(Passing)
+        """The same counts for each check alone."""
         self._checks = {failing.crash: failing.check for failing in request.failing}
         self._needed: dict[str, dict[Feature, None]] = {}
         """For each crash, the features of all its failing inputs, in the order of execution."""
@@ -155,7 +150,7 @@ class _Study:
                 features, fingerprint = self._execute(failing.check, variant)
                 if (is_same := fingerprint == failing.fingerprint) and features:
                     needed = self._needed[failing.crash] or features
-                    self._needed[failing.crash] = {it: None for it in needed if it in features}
+                    self._needed[failing.crash] = dict.fromkeys(shared(needed, features))
 
     def _execute(self, check: str, data: bytes) -> tuple[dict[Feature, None], str]:
         """Run an input, and return its features and its fingerprint, which is "" if it has none."""
@@ -172,9 +167,9 @@ class _Study:
         features: dict[Feature, None] = dict.fromkeys((*steps, *words) if steps else ())
         if error is None and features:
             self._passed.add((check, data))
-            self._passing.update(features.keys())
-            self._of_check[check].update(("", *features))
-        if error is None or isinstance(error, _AbandonedError):
+            self._passing.add(features.keys())
+            self._of_check[check].add(features.keys())
+        if error is None or isinstance(error, time_limit.TooLongError):
             return {}, ""
         return features, fingerprint(servers.failure_of(error), loaded.own)
 
@@ -184,23 +179,19 @@ class _Study:
 
     def _spectrum(self, crash: str) -> Spectrum:
         """Return the rarest features of a crash. Of equally rare ones, the latest come first."""
-        passing, own = self._passing, self._of_check[self._checks[crash]]
+        passing, own = self._passing.counts, self._of_check[self._checks[crash]]
         # A line that a check nearly always executes may be rare among the inputs of all checks.
-        telling = [it for it in self._needed[crash] if own[it] <= max(USUAL * own[""], PORTION)]
-        rarest = heapq.nsmallest(KEPT, reversed(telling), key=passing.__getitem__)
+        most = max(USUAL * own.total, PORTION)
+        telling = (feature for feature in self._needed[crash] if own.counts[feature] <= most)
+        rarest = self._passing.by_rarity(telling)[:KEPT]
         jumps = [_jump(step, passing[step]) for step in rarest if not isinstance(step, str)]
         words = [(word, passing[word]) for word in rarest if isinstance(word, str)]
         return Spectrum(len(self._passed), jumps, words, crash in self._complete)
 
 
 def _run_briefly(loaded: Loaded, data: bytes) -> None:
-    signal.setitimer(signal.ITIMER_VIRTUAL, EXECUTION_S)
-    signal.setitimer(signal.ITIMER_REAL, WAITING_S)
-    try:
+    with time_limit.for_one_case(EXECUTION_S, WAITING_S):
         loaded.run(data, loaded.adapter)
-    finally:
-        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _jump(step: Step, passing: int) -> Jump:
@@ -210,7 +201,7 @@ def _jump(step: Step, passing: int) -> Jump:
 
 
 def _abandon(_number: int, _frame: object) -> None:
-    raise _AbandonedError
+    raise time_limit.TooLongError
 
 
 def main(arguments: list[str]) -> int:
@@ -220,7 +211,6 @@ def main(arguments: list[str]) -> int:
     spec = read(pathlib.Path(arguments[0]))
     request = spectra.read_request(pathlib.Path(spec.folder))
     resource.every = resource.NEVER  # measurements are slow, and some replace the trace function
-    signal.signal(signal.SIGVTALRM, _abandon)
     signal.signal(signal.SIGALRM, _abandon)
     confinement.begin_loading(spec)
     try:

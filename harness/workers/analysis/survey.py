@@ -17,11 +17,11 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.workers import confinement, limits, startup
-from fuzzfarm.harness.workers.analysis import time_limit
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
@@ -66,7 +66,6 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
         return
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
     limits.limit_unwatched_memory(loaded.check.memory_mib)
-    time_limit.install()
     resource.deterministic = False
     resource.every = 1
     trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import signal
-import time
 import traceback
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -18,6 +16,7 @@ from fuzzfarm.harness.workers.demonstrating import running, sources
 from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.harness.workers.timing.time_limit import cpu_limit
 from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.program.settings import in_record
@@ -27,10 +26,6 @@ from fuzzfarm.targets.toolkit.source_lines import Part
 MOST_S: Final = 4.0
 """The CPU seconds after which a stage is abandoned."""
 _UNKNOWN: Final = Demonstration(input_class=InputClass.VALID, is_convincing=False)
-
-
-class _AbandonedError(BaseException):
-    """A stage took too long. It is no Exception, so that the subject does not catch it."""
 
 
 def of(
@@ -91,20 +86,9 @@ def _optional(errors: list[CheckError]) -> Iterator[None]:
 
     `errors` receives the failure if it is our own.
     """
-
-    began_s = time.process_time()
-
-    def abandon(_number: int, _frame: object) -> None:
-        if time.process_time() - began_s > MOST_S / 2:  # or else it is the watchdog's last tick
-            raise _AbandonedError
-
-    signal.signal(signal.SIGVTALRM, abandon)
-    signal.setitimer(signal.ITIMER_VIRTUAL, MOST_S, MOST_S)
     try:
-        try:
+        with cpu_limit(MOST_S):
             yield
-        finally:
-            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
     except BaseException as error:  # the subject may raise anything
         traceback.print_exc()
         if found := own_error(error):

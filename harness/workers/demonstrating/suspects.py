@@ -6,7 +6,6 @@ the failing one, the target's examples and its seeds, so the result does not dep
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import functools
 import linecache
@@ -20,10 +19,11 @@ from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.workers.analysis.near_misses import variants_of
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer, Step
+from fuzzfarm.harness.workers.instrumentation.spectrum import Passing, shared
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import FailedCase
-from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine, clear_caches, function_at
 
@@ -47,11 +47,10 @@ class _Spectrum:
 
     def __init__(self, loaded: Loaded, error: BaseException) -> None:
         self._loaded = loaded
-        self._key = getattr(error, "oracle", "")
+        self._error = error
         self._tracer = JumpTracer(functools.partial(ownership.is_under_test, own=loaded.own))
         self.needed: list[Step] = []
-        self.passing = collections.Counter[Step]()
-        self.passed = 0
+        self.passing = Passing[Step]()
 
     def trace(self, data: bytes, *, is_variant: bool) -> bool:
         """Run an input, and return whether it fails with the same key."""
@@ -61,12 +60,10 @@ class _Spectrum:
         if error is not None and not isinstance(error, Exception):
             raise error  # the time of this stage is over
         if error is None and steps:
-            self.passed += 1
-            self.passing.update(steps)
-        is_same = isinstance(error, Violation) and error.oracle == self._key
+            self.passing.add(steps)
+        is_same = same_failure.is_same(error, self._error)
         if is_same and is_variant:
-            taken = set(steps)
-            self.needed = [step for step in self.needed or steps if step in taken]
+            self.needed = shared(self.needed or steps, set(steps))
         return is_same
 
 
@@ -80,14 +77,14 @@ def suspects(
     spectrum = _Spectrum(loaded, failed.error)
     if failed.violation is not None and spectrum.trace(failed.data, is_variant=True):
         _compare(spectrum, loaded, failed, spec.seeds)
-    # Of equally rare lines, the latest is the nearest to the wrong answer.
-    steps = [step for step in reversed(spectrum.needed) if not executed or _place(step) in executed]
-    steps.sort(key=spectrum.passing.__getitem__)
+    shown = (step for step in spectrum.needed if not executed or _place(step) in executed)
+    passing = spectrum.passing
+    steps = passing.by_rarity(shown)
     others = [(module, file, 0, line) for (file, line), module in executed.items()][::-1]
     points = focus.read(spec.focus).points if spec.focus else ()
     changed = next((step for step in (*steps, *others) if _is_changed(step, points)), None)
-    is_tested = bool(steps) and spectrum.passed >= LEAST_PASSING
-    is_rare = is_tested and spectrum.passing[steps[0]] <= RARE * spectrum.passed
+    is_tested = bool(steps) and passing.total >= LEAST_PASSING
+    is_rare = is_tested and passing.counts[steps[0]] <= RARE * passing.total
     suspect = _line(steps[0], Part.SUSPECTED) if is_rare else None
     return suspect, _line(changed, Part.CHANGED) if changed else None
 

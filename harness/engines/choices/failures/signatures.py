@@ -11,7 +11,6 @@ Violations, hangs, process crashes and built-in targets are not traced.
 from __future__ import annotations
 
 import ast
-import collections
 import dataclasses
 import functools
 import itertools
@@ -21,6 +20,7 @@ from typing import Final
 
 from fuzzfarm.harness.failures.case_report import Cause, SuspectedLine
 from fuzzfarm.harness.workers import confinement
+from fuzzfarm.harness.workers.instrumentation import spectrum
 from fuzzfarm.harness.workers.instrumentation.jumps import Step
 
 MAX_LINES: Final = 8
@@ -42,17 +42,8 @@ def with_lines(steps: Sequence[Step]) -> list[Step]:
     return list(dict.fromkeys(itertools.chain.from_iterable(both)))
 
 
-class Passing:
+class Passing(spectrum.Passing[Step]):
     """The jumps of the traced passing test cases of one test."""
-
-    def __init__(self) -> None:
-        self.total = 0
-        self._counts = collections.Counter[Step]()
-
-    def add(self, steps: Sequence[Step]) -> None:
-        """Count the jumps of a passing test case."""
-        self.total += 1
-        self._counts.update(steps)
 
     def signature(self, path: Path) -> frozenset[Step]:
         """Return the jumps that a test case must take to have the same cause as `path`."""
@@ -61,7 +52,7 @@ class Passing:
             # After the first jump that only failing test cases take, the others are consequences.
             return frozenset(rarest[:1])
         # Two bugs may need the same rare input, and differ only in a more common operation.
-        unusual = (step for step in self._needed(path) if 2 * self._counts[step] <= self.total)
+        unusual = (step for step in self._needed(path) if 2 * self.counts[step] <= self.total)
         return frozenset((*rarest, *unusual))
 
     def cause(self, path: Path) -> Cause:
@@ -69,7 +60,7 @@ class Passing:
         rarest = self._rarest(path)
         if not self._has_exclusive(rarest):
             rarest.reverse()  # the last lines compute the result
-        counts = {(step[1], _statement_of(step[1], step[3])): self._counts[step] for step in rarest}
+        counts = {(step[1], _statement_of(step[1], step[3])): self.counts[step] for step in rarest}
         if len(counts) > MAX_LINES and self.total in counts.values():
             return Cause((), self.total)  # nothing sets these lines apart
         lines = [
@@ -83,7 +74,7 @@ class Passing:
     def _needed(self, path: Path) -> list[Step]:
         needed = list(path.steps)
         for variant in path.variants:
-            shared = [step for step in needed if step in variant]
+            shared = spectrum.shared(needed, variant)
             # A variant without any of the jumps that always fail may have run into another bug.
             if self._has_exclusive(shared) or not self._has_exclusive(needed):
                 needed = shared
@@ -91,12 +82,12 @@ class Passing:
 
     def _rarest(self, path: Path) -> list[Step]:
         needed = self._needed(path)
-        least = min((self._counts[step] for step in needed), default=0)
-        return [step for step in needed if self._counts[step] == least]
+        least = min((self.counts[step] for step in needed), default=0)
+        return [step for step in needed if self.counts[step] == least]
 
     def _has_exclusive(self, steps: Sequence[Step]) -> bool:
         """Return whether one of the jumps is in no passing test case."""
-        return any(step not in self._counts for step in steps)
+        return any(step not in self.counts for step in steps)
 
 
 def _statement_of(file: str, line: int) -> int:

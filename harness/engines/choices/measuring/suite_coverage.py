@@ -20,12 +20,13 @@ from typing import TYPE_CHECKING, Final, cast
 
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.harness.workers.analysis import suite_log, time_limit
+from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.harness.workers.analysis.library_tracer import LibraryTracer
 from fuzzfarm.harness.workers.analysis.suite_log import SuiteEvent
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers, last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.distribution import TOOLS, is_local_source, local_modules
@@ -127,6 +128,8 @@ class _Tests:
         self._suite: TestSuite = loaded.adapter
         self._replays = cast("Replays", loaded.case)
         self._limit_s = 3 * loaded.check.timeout_s
+        self._case_limit = contextlib.ExitStack()
+        """The time limit of the running test case, which pytest's hooks begin and end."""
         self._tracer = tracer
         self._log = log
         self._earlier = earlier
@@ -149,7 +152,6 @@ class _Tests:
 
     def run(self) -> None:
         """Run the tests that no earlier process has finished."""
-        time_limit.install()
         finished = {test for test, _ in self._earlier[SuiteEvent.FINISHED]}
         deaths = collections.Counter(test for (test,) in self._earlier[SuiteEvent.STARTED])
         tests = [
@@ -186,14 +188,14 @@ class _Tests:
         try:
             return self._suite.turn(test, body, after, runs_examples)
         finally:
-            time_limit.stop()
+            self._case_limit.close()
             self._tracer.test = ""
 
     def _run_call(self, test: str, call: Call) -> None:
         # Hypothesis must not be imported before the job has chosen its version.
         from fuzzfarm.harness.engines.choices.measuring.suite_sample import Sampler
 
-        time_limit.stop()
+        self._case_limit.close()
         self._tracer.test = test
         if self._begin(test, f"sample {call.label}"):
             hypothesis_setup.pass_over_own_modules()
@@ -230,11 +232,12 @@ class _Tests:
 
     def _before_case(self, limit_s: float) -> None:
         self._tracer.start()
-        time_limit.start(limit_s)
+        self._case_limit.close()
+        self._case_limit.enter_context(time_limit.for_one_case(limit_s))
 
     def _attempt(self, run: Callable[[], object], limit_s: float) -> None:
         with contextlib.suppress(BaseException):  # a failing test case counts towards coverage
             self._before_case(limit_s)
             run()
-        time_limit.stop()
+        self._case_limit.close()
         self._tracer.start()

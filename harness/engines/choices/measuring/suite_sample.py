@@ -14,7 +14,7 @@ from hypothesis.errors import UnsatisfiedAssumption
 
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
 from fuzzfarm.harness.engines.choices.unguided.cases import Body, StopEngine
-from fuzzfarm.harness.workers.analysis.time_limit import TooLongError
+from fuzzfarm.harness.workers.timing.time_limit import TooLongError
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.support.unpatched import Patches
 
