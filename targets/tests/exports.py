@@ -10,6 +10,7 @@ code, because an accident in any of them is a crash in a replay.
 This module is also the plugin of those processes.
 """
 
+import dis
 import json
 import os
 import pathlib
@@ -149,7 +150,9 @@ class _Watcher:
     def __call__(self, frame, event, _argument):
         if event != "call" or not self._is_own(frame) or frame.f_code.co_name == "__del__":
             return
-        is_resumed = frame.f_code.co_code[frame.f_lasti + 1] & 3  # the argument of RESUME
+        # A coroutine that is cancelled goes on at another instruction than RESUME.
+        opcode, argument = frame.f_code.co_code[frame.f_lasti : frame.f_lasti + 2]
+        is_resumed = opcode != dis.opmap["RESUME"] or argument & 3
         caller = frame.f_back
         while caller and caller.f_code.co_filename != self._file:
             if self._is_own(caller):
