@@ -117,7 +117,8 @@ def _ending(subject: OwnNodes, story: Sequence[Action], error: BaseException) ->
         test = writing.check(Setting(()), call, Holds(f"{call}, cluster.problem"))
         return _Ending(expected, [Step(call, "False"), evidence], test, line)
     expected = "no exception, as the call is valid" if isinstance(error, Exception) else "an answer"
-    test = writing.check(Setting(()), call, Answers(error))
+    # After a violation, no time passes. That would hide an exception without a fix.
+    test = [*writing.check(Setting(()), call, Answers(error)), "assert not cluster.problem"]
     line = story_scripts.raising_line(error, subject.code.modules)
     return _Ending(expected, [Step(call, writing.failure_of(error))], test, line)
 

@@ -135,6 +135,8 @@ class StoryWriter:
             return None  # a script has a fake clock for an event loop or for threads, not for both
         setting = self.setting
         check = [*ending.check]
+        if self._is_watching and self.clock.has_virtual_loop:
+            check += ["del scheduler", "gc.collect()  # asyncio reports a failed task only now"]
         if self.runs is not None:
             setting = self.runs.setting
             check += self.runs.without_accidents(has_errors=self._is_watching)
