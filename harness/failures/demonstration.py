@@ -13,6 +13,8 @@ from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 UNASSESSED: Final = 2 * len(Severity) * len(InputClass)
 """The weakness of a failure without a demonstration, which is above that of any other."""
+TEST_REVISION: Final = 2
+"""The revision of the rules for writing tests. Those of revision 1 accept accidental exceptions."""
 
 
 class RegressionTest(NamedTuple):
@@ -22,6 +24,7 @@ class RegressionTest(NamedTuple):
     definitions: tuple[str, ...]
     fixtures: tuple[str, ...]
     body: str
+    revision: int = TEST_REVISION
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -167,4 +170,5 @@ def _test(record: Mapping[str, Any]) -> RegressionTest:
         definitions=tuple(map(str, record["definitions"])),
         fixtures=tuple(map(str, record["fixtures"])),
         body=str(record["body"]),
+        revision=int(record.get("revision", 1)),
     )

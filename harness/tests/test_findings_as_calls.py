@@ -110,11 +110,17 @@ def test_minimizing_keeps_the_secret_file_and_prints_the_call(found, tmp_path):
 
 
 @pytest.mark.core
-def test_an_older_crash_gets_the_short_test_which_passes_after_the_fix(found, tmp_path):
+@pytest.mark.parametrize("has_old_test", [False, True])
+def test_an_older_crash_gets_todays_test_which_passes_after_the_fix(found, tmp_path, has_old_test):
     farm, crash = project_in(tmp_path, RESOLVER), found[1]
     farm.triage("import", str(found[0].home))
     record = farm.crashes[crash]
-    del record["example"]["failure"]["demonstration"]
+    failure = record["example"]["failure"]
+    if has_old_test:
+        del failure["demonstration"]["test"]["revision"]
+        failure["demonstration"]["test"]["body"] = "pass"
+    else:
+        del failure["demonstration"]
     (farm.home / "crashes" / crash / "crash.json").write_text(json.dumps(record))
     test = farm.project / "test_escape.py"
 
@@ -191,3 +197,33 @@ def test_each_of_a_few_groups_keeps_its_calls(tmp_path):
 
     assert ">>> from box.files import locate" in done.stdout
     assert ">>> from box.other import locate" in done.stdout
+
+
+ADAPTER = """import re
+
+
+def digest(sql):
+    return re.sub(r"'(?:[^']|'')*'|\\b\\d+\\b", "?", sql)
+"""
+FIXED = ADAPTER.replace(r"\b\d+\b", r"\d[\w.+-]*")
+
+
+@pytest.mark.integration
+def test_the_finding_of_an_adapter_can_be_pasted_and_its_test_gives_the_verdict(tmp_path):
+    farm = project_in(tmp_path, RESOLVER)
+    adapter = farm.project / "fuzz_targets/sql_adapter.py"
+    adapter.parent.mkdir()
+    adapter.write_text(ADAPTER)
+    selection = "sql:literals@fuzz_targets/sql_adapter.py:digest"
+    farm.fuzz("run", selection, "--executions", "50", "--jobs", "1", "--seed", "1")
+    crash = next(name for name, record in farm.crashes.items() if "exponent" in str(record))
+    test = farm.project / "test_found.py"
+    farm.triage("export", crash, "--format", "pytest", "-o", str(test))
+
+    session = "\n".join(session_in(farm.triage("show", crash).stdout))
+    subprocess.run([sys.executable, "-"], input=session, text=True, cwd=farm.project, check=True)
+    assert pytest_code(test, farm.project) == 1
+    adapter.write_text(FIXED)
+    assert pytest_code(test, farm.project) == 0
+    adapter.write_text(FIXED.replace("(sql)", "(sql, dialect)"))
+    assert pytest_code(test, farm.project) == 1

@@ -105,7 +105,10 @@ class CallWriter:
 
     def of_code(self, *arguments: object) -> str:
         """Return a call of the code itself, which is not made. An argument may be a `Source`."""
-        return self.planned(lambda: self._code(*arguments))
+        source = f"{self.spelling.bound()}({', '.join(map(self.value, arguments))})"
+        if self._awaited or self._code.is_asynchronous:
+            return self._awaiting.format(source)
+        return source
 
     def written(self, made: Sequence[Call], receiver: str = "") -> list[Written]:
         """Return the calls. One that only makes or reads another's object becomes part of that.

@@ -12,13 +12,21 @@ from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import ALIAS, UNLESS_REJECTED, Setting
 
-# This restates `rejections.Rejections` for a test, which must run without fuzzfarm.
 _UNLESS_REJECTED: Final = '''\
 @contextlib.contextmanager
 def unless_rejected():
     """Accept an error that is raised on purpose, but no accident."""
     try:
-        yield{allowed}
+        yield'''
+_ALLOWED: Final = """
+    except ({names},):
+        pass"""
+_ALLOWED_ASSERTIONS: Final = """
+    except ({names},) as error:
+        if isinstance(error, AssertionError) and not error.__traceback__.tb_next.tb_next:
+            raise  # it is the test's own assertion"""
+# This restates `rejections.Rejections` for a test, which must run without fuzzfarm.
+_RAISED: Final = """
     except Exception as error:
         last = error.__traceback__
         while last.tb_next:
@@ -29,19 +37,35 @@ def unless_rejected():
         is_own = definer in {own} or (raiser in {own} and is_raise)
         is_for_input = isinstance(error, ValueError) or definer not in sys.stdlib_module_names
         if isinstance(error, AssertionError) or not (is_own or definer == raiser and is_for_input):
-            raise'''
+            raise"""
 
 
 def rejecting(packages: Iterable[str] = (), classes: Iterable[type] = ()) -> Setting:
     """Return a setting in which some classes are rejections, and the errors of some packages."""
     imports: list[str] = []
-    names = ", ".join(class_name(kind, imports) for kind in dict.fromkeys(classes))
+    kinds = [*dict.fromkeys(classes)]
+    names = ", ".join(_imported(kind, imports) for kind in kinds)
     own = sorted({name.partition(".")[0] for name in packages})
-    if not own:
+    helper = _UNLESS_REJECTED
+    if issubclass(AssertionError, tuple(kinds)):
+        helper += _ALLOWED_ASSERTIONS.format(names=names)
+    elif not own:
         return Setting(imports, rejecting=f"contextlib.suppress({names})")
-    allowed = f"\n    except ({names},):\n        pass" if names else ""
-    helper = _UNLESS_REJECTED.format(allowed=allowed, own=literal(own))
+    elif kinds:
+        helper += _ALLOWED.format(names=names)
+    if own:
+        helper += _RAISED.format(own=literal(own))
     return Setting(imports, definitions=[helper], rejecting=UNLESS_REJECTED)
+
+
+def _imported(kind: type, imports: list[str]) -> str:
+    """Return the name of an exception class, which may be as plain as `error`, and import it."""
+    found: list[str] = []
+    name = class_name(kind, found)
+    if not found:
+        return name
+    imports += (f"{line} as {ALIAS}{name.partition('.')[0]}" for line in found)
+    return f"{ALIAS}{name}"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -102,7 +102,7 @@ def source_of(demonstration, replacing=None):
 
 def own_lines(source):
     """Return the length of a test without the helper for rejections, which is the same in all."""
-    helper = r"(?ms)^@contextlib.contextmanager\ndef unless_rejected.*?^            raise$\n*"
+    helper = r"(?ms)^@contextlib.contextmanager\ndef unless_rejected[^\n]*\n.*?(?=^\S|\Z)"
     rest, count = re.subn(helper, "", source)
     return len(rest.splitlines()) - 3 * count  # its three imports
 

@@ -260,6 +260,8 @@ print(World.__module__)
         ("kv.author", "kv.agreement.author"),
         ("kv.server", "kv.reference.program"),
         ("mysql.memory.reference", "mysql.reference.text_client"),
+        ("pyfunction.as_subject.races.check", "frontends.pyfunction.as_subject.races.check"),
+        ("pyfunction.as_subject.code", "kit.code"),
         ("path.canaries", "path.inputs.canaries"),
     ],
 )

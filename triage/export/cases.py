@@ -9,7 +9,7 @@ from typing import cast
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash, without_secrets
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.failures.demonstration import RegressionTest
+from fuzzfarm.harness.failures.demonstration import TEST_REVISION, RegressionTest
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.support.home import Home, default_root, open_home
@@ -188,13 +188,14 @@ def _require_python(crash: Crash, found: Found) -> None:
 
 
 def _is_explained(crash: Crash) -> bool:
-    return crash.example.failure.demonstration is not None
+    found = crash.example.failure.demonstration
+    return found is not None and (found.test is None or found.test.revision == TEST_REVISION)
 
 
 def _demonstrated_again(crash: Crash, registry: Registry, home: Home) -> Crash:
     """Return a crash with the demonstration of a new replay, if that fails in the same way.
 
-    The crash may be older than demonstrations, or its subject may have moved.
+    The crash may be older than today's tests, or its subject may have moved.
     """
     example = crash.example
     try:

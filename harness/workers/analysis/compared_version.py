@@ -46,6 +46,7 @@ from fuzzfarm.targets.kit import acceptance, transcripts, trial_cases
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.kit.trials import Trials
@@ -214,19 +215,19 @@ class _Version:
         """Return the simplest claim that fails in the same way, and the work of finding it."""
         claim = _claim_in(key)
         first = self._judged(claim)
-        work = first.work
-        tried = {claim}
-        candidates = iter(self._wide.smaller_claims(claim))
-        most = REDUCING_WORK * self._wide.work_factor
-        while work < most and not self.has_hung and (candidate := next(candidates, None)):
-            if candidate not in tried:
-                tried.add(candidate)
-                verdict = self._judged(candidate)
-                work += verdict.work
-                if verdict.failure and verdict.rule == first.rule:
-                    claim = candidate
-                    candidates = iter(self._wide.smaller_claims(claim))
-        return key_of(claim.check, claim.encode()), work
+        costs = [first.work]
+
+        def fails(candidate: Claim) -> bool:
+            verdict = self._judged(candidate)
+            costs.append(verdict.work)
+            return bool(verdict.failure) and verdict.rule == first.rule
+
+        def cost(_candidate: Claim) -> float:
+            return math.inf if self.has_hung else costs[-1]
+
+        budget = REDUCING_WORK * self._wide.work_factor - cost(claim)
+        claim = smallest(claim, self._wide.smaller_claims, fails, budget, cost)
+        return key_of(claim.check, claim.encode()), sum(costs)
 
     def _mutations(self, name: str) -> Iterator[bytes]:
         small = [data for data in self._pool if len(data) <= trial_cases.MOST_BYTES]

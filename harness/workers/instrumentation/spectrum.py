@@ -26,7 +26,8 @@ class Passing(Generic[T]):
 
         Of equally rare ones, the latest comes first, because it is the nearest to the outcome.
         """
-        return sorted([*needed][::-1], key=self.counts.__getitem__)
+        latest_first = [*needed][::-1]
+        return sorted(latest_first, key=self.counts.__getitem__)
 
 
 def shared(needed: Iterable[T], variant: Container[T]) -> list[T]:

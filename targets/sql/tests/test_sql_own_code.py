@@ -158,7 +158,7 @@ def test_a_skipped_clause_is_one_crash_for_strings_and_numbers(value):
 
 def calls_extension(sql):
     binascii.a2b_qp(sql)  # this rejects text that is not ASCII
-    return standard(sql) if sql else int(sql)
+    return standard(sql) if sql else int(binascii.a2b_qp(sql))  # only `int` raises here
 
 
 @pytest.mark.integration
