@@ -56,7 +56,7 @@ def test_the_bugs_of_the_samples(tmp_path, monkeypatch):
 def test_a_search_with_the_listed_declarations_finds_the_bug(node, declarations, name, monkeypatch):
     monkeypatch.setenv("GOSSIP_BUG", name)
 
-    assert machine_findings.searched("gossip", node, declarations).session
+    assert machine_findings.searched("gossip", node, declarations, examples=2000).session
 
 
 def test_the_injected_bugs(tmp_path):

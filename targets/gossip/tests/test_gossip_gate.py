@@ -31,5 +31,5 @@ def test_nodes_that_begin_to_heal_are_shown(tmp_path):
     done = gate(project)
 
     assert done.code == 0, done.stdout
-    assert "cluster.partition('a')" in done.stdout
+    assert 'cluster.partition("a")' in done.stdout
     assert "cluster.views(): {'a': ['a', 'b'], 'b': ['a', 'b']}, and before:" in done.stdout
