@@ -221,6 +221,7 @@ def test_the_finding_of_an_adapter_can_be_pasted_and_its_test_gives_the_verdict(
     farm.triage("export", crash, "--format", "pytest", "-o", str(test))
 
     session = "\n".join(session_in(farm.triage("show", crash).stdout))
+    assert str(farm.project) not in session
     subprocess.run([sys.executable, "-"], input=session, text=True, cwd=farm.project, check=True)
     assert pytest_code(test, farm.project) == 1
     adapter.write_text(FIXED)

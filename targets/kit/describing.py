@@ -12,8 +12,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.discovery import default_subjects
-from fuzzfarm.targets.frontends.pyfunction import describing, names, naming
+from fuzzfarm.targets.frontends.pyfunction import describing, django_settings, names, naming
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
@@ -23,8 +24,10 @@ from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import contracts, features, injection
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
+from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.scripts import SET_UP
 
 _NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
 MEMORY_MIB: Final = 1024
@@ -50,16 +53,18 @@ def describe(subject: Subject, argument: str) -> Subject:
     adapted = _adapted_modules(name, folders)
     own = tuple(dict.fromkeys((*function.instrument, *(module.name for module in adapted))))
     more_folders = [module.folder for module in adapted if module.folder]
+    import_folders = tuple(dict.fromkeys((*function.described.folders, *more_folders)))
     facts = Described(
         project=function.described.project,
         settings={
             **function.described.settings,
             **entry,
             "own": list(own),
+            SET_UP: _set_up(import_folders, FunctionSettings.of(function.described.settings)),
             "declarations": features.declarations(declared),
         },
         limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
-        folders=tuple(dict.fromkeys((*function.described.folders, *more_folders))),
+        folders=import_folders,
         source=function.described.source,
         definition=function.described.definition,
         reserves_memory=subject.reserves_memory or _calls_other_languages(name, folders),
@@ -74,6 +79,20 @@ def describe(subject: Subject, argument: str) -> Subject:
         described=facts,
         by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
     )
+
+
+def _set_up(folders: Sequence[str], settings: FunctionSettings) -> list[str]:
+    """Return the statements after which Python can import the code in the project's root."""
+    paths = [*map(pathlib.Path, folders)]
+    statements = []
+    if settings.django and not django_settings.is_script(settings.django):
+        paths.append(django_settings.import_folder(user_code.project_root(), settings.django))
+        variable = f'os.environ["DJANGO_SETTINGS_MODULE"] = {literal(settings.django)}'
+        statements.append(f"import django, os; {variable}; django.setup()")
+    names = [name for name in dict.fromkeys(map(user_code.portable, paths)) if name != "."]
+    if names:
+        statements.insert(0, f"import sys; sys.path[:0] = {literal(names)}")
+    return statements
 
 
 def _of_program(

@@ -3,18 +3,12 @@
 from __future__ import annotations
 
 import ast
-import pathlib
 import sys
 from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.demonstration import RegressionTest
-from fuzzfarm.targets.frontends.pyfunction import django_settings
-from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
-from fuzzfarm.targets.support.user_code import portable
 from fuzzfarm.targets.toolkit import scripts
-from fuzzfarm.targets.toolkit.kinds import Subject
-from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Script, Step, names_in
 
 MOST_SOURCE: Final = 16_000
@@ -41,25 +35,6 @@ def session_of(script: Script) -> list[Step]:
     steps = [*map(Step, (*others, *definitions)), *steps]
     codes = scripts.without_aliases([step.code for step in steps])
     return [Step(code, step.outcome) for code, step in zip(codes, steps, strict=True)]
-
-
-def set_up_of(subject: Subject) -> list[Step]:
-    """Return the statements after which Python can import the user's code in the project's root."""
-    if subject.described is None or not subject.of_target:
-        return []
-    settings = FunctionSettings.of_subject(subject)
-    folders = [*map(pathlib.Path, subject.described.folders)]
-    steps = []
-    if settings.django and not django_settings.is_script(settings.django):
-        folders.append(
-            django_settings.import_folder(pathlib.Path(settings.project), settings.django)
-        )
-        variable = f'os.environ["DJANGO_SETTINGS_MODULE"] = {literal(settings.django)}'
-        steps.append(Step(f"import django, os; {variable}; django.setup()"))
-    names = [name for name in dict.fromkeys(map(portable, folders)) if name != "."]
-    if names:
-        steps.insert(0, Step(f"import sys; sys.path[:0] = {literal(names)}"))
-    return steps
 
 
 def test_of(script: Script) -> RegressionTest:

@@ -21,6 +21,7 @@ from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.scripts import SET_UP, Step
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_S: Final = 4.0
@@ -64,9 +65,9 @@ def _stages(
     executed: dict[tuple[str, int], str] = {}
     with _optional(errors):
         found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
-        if found.session:
-            session = (*sources.set_up_of(loaded.subject), *found.session)
-            found = dataclasses.replace(found, session=session)
+        if found.session and described is not None:
+            set_up = map(Step, described.settings.get(SET_UP, ()))
+            found = dataclasses.replace(found, session=(*set_up, *found.session))
     yield found
     if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):
         return  # the line of a race is observed, and needs no guess
