@@ -13,17 +13,20 @@ runs one input itself and exits. If `Spec.probe` is set, the subject is instrume
 
 from __future__ import annotations
 
+import _lsprof
 import contextlib
 import dataclasses
 import functools
 import json
 import os
 import pathlib
+import signal
 import sys
 import threading
 import traceback
 from collections.abc import Callable, Iterator
-from typing import Any, TextIO
+from types import CodeType, ModuleType
+from typing import Any, Final, TextIO
 
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import to_record
@@ -32,7 +35,6 @@ from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
-    harness_calls,
     limits,
     sanitizer,
     server_probes,
@@ -64,13 +66,17 @@ from fuzzfarm.targets.toolkit import (
     calls,
     caveats,
     input_sequences,
+    large_growth,
     notes,
     remarks,
     resource,
     rules,
 )
+from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 
+LIMIT_S: Final = 0.2
+"""The CPU seconds after which recording stops, so that its cost cannot cause a hang."""
 INTERNAL_ERROR = 70
 PROGRAM = "program.txt"
 """The file, in an execution's folder, with the steps that a Hypothesis test case performed."""
@@ -85,6 +91,48 @@ It is empty if none was found.
 """
 PROBE_LIMIT_S = deadlines.scaled(150.0)
 """The wall-clock seconds that confirming a leak may take, in addition to one execution's limit."""
+
+
+# The profiler is written in C. A tracer in Python would appear in the stack of a RecursionError.
+def with_recorded_calls(
+    execute: Callable[[bytes], BaseException | None], data: bytes, adapter: object, spec: Spec
+) -> BaseException | None:
+    """Execute an input, and add a caveat with its calls if it passes and all of them are known."""
+    # A probe needs the profiling hook itself, and a measurement of growth needs the timer.
+    is_taken = spec.probe or "cProfile" in sys.modules or data.startswith(large_growth.LARGE)
+    if not isinstance(adapter, Callback) or is_taken or threading.active_count() > 1:
+        return execute(data)
+    profiler, is_complete = _lsprof.Profiler(subcalls=False, builtins=False), True
+
+    def give_up(*_: object) -> None:
+        nonlocal is_complete
+        is_complete = False
+        profiler.disable()
+
+    signal.signal(signal.SIGPROF, give_up)
+    signal.setitimer(signal.ITIMER_PROF, LIMIT_S)
+    profiler.enable()
+    error = execute(data)
+    profiler.disable()
+    signal.setitimer(signal.ITIMER_PROF, 0)
+    if error is None and is_complete:
+        codes = [entry.code for entry in profiler.getstats() if isinstance(entry.code, CodeType)]
+        calls = set(_names_of(codes))
+        if "threading:Thread.start" not in calls:  # the calls of other threads are not seen
+            caveats.add(caveats.Kind.CALLED_ONLY, " ".join(sorted(calls)))
+    return error
+
+
+def _names_of(codes: list[CodeType]) -> Iterator[str]:
+    """Yield `MODULE:FUNCTION` for the code that belongs to a module."""
+    files = {code.co_filename for code in codes}
+    for name, module in [*sys.modules.items()]:
+        if issubclass(type(module), ModuleType):
+            # An ordinary look-up would make a lazy module load itself.
+            file = object.__getattribute__(module, "__dict__").get("__file__")
+            if file in files:
+                own = (code for code in codes if code.co_filename == file)
+                yield from (f"{name}:{code.co_qualname}" for code in own)
 
 
 def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
@@ -130,7 +178,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
             _record_notes(folder / NOTES)
         caveats.observed.clear()
         with rules.watching() as use, calls.recording() as made:
-            error = harness_calls.recorded(execute, data, loaded.adapter, spec)
+            error = with_recorded_calls(execute, data, loaded.adapter, spec)
         if error is None:
             error = delayed[-1] if delayed else servers.late_failure()
         if error is None:

@@ -23,8 +23,7 @@ from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import pipe as pipes
 from fuzzfarm.harness.jobs import worker as module
-from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
-from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.jobs.worker import MAX_LINE_BYTES, READ_BYTES, READS, Pipe, Worker
 from fuzzfarm.harness.tests import starvation
 from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT, pause
 from fuzzfarm.harness.workers.protocol.messages import (

@@ -2,34 +2,98 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import errno
 import pathlib
 import sys
 import time
+import traceback
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
 from fuzzfarm.targets.frontends.pyharness import (
     provided_values,
     provider_calls,
     source,
     stand_in,
-    start_errors,
     suspending,
 )
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
-from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import dictionaries, formats, large_growth
 from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation.fields import Field
 from fuzzfarm.targets.toolkit.references import require_metadata
 
+SHOWN: Final = 400
+"""The number of characters at the end of a harness's output that an error repeats."""
+_WRITES: Final = 50
+_ADVICE: Final = f"if it needs arguments, {HOW_TO_PASS}"
+Printed = collections.deque[str]
 PORT_ATTEMPTS: Final = 300
 PORT_PAUSE_S: Final = 0.003
+
+
+@contextlib.contextmanager
+def recording_errors() -> Iterator[Printed]:
+    """Yield the latest texts that are written to stdout and stderr, which still receive them."""
+    printed = Printed(maxlen=_WRITES)
+
+    def noting(write: Callable[[str], int]) -> Callable[[str], int]:
+        def noted(text: str) -> int:
+            count = write(text)
+            printed.append(text)
+            return count
+
+        return noted
+
+    # The streams themselves stay, because a harness may keep them, for example in a log handler.
+    streams = [it for it in {sys.stdout, sys.stderr} if hasattr(it, "__dict__")]
+    for stream in streams:
+        vars(stream)["write"] = noting(stream.write)
+    try:
+        yield printed
+    finally:
+        for stream in streams:
+            vars(stream).pop("write", None)
+
+
+def failed_start(path: pathlib.Path, error: BaseException, printed: Printed) -> FarmError:
+    """Return the error for a harness that raised an exception or exited."""
+    frames = [it for it in traceback.extract_tb(error.__traceback__) if it.filename == str(path)]
+    where = f"{path.name}:{frames[-1].lineno}" if frames else path.name
+    if isinstance(error, SystemExit):
+        code = error.code or 0
+        if not isinstance(code, int):  # Python would print it
+            printed.append(f"\n{code}")
+            code = 1
+        return FarmError(
+            f"{where} exits with code {code} before it starts fuzzing{_quoted(printed)}: {_ADVICE}"
+        )
+    advice = f"; {_ADVICE}" if any("argv" in (it.line or "") for it in frames[-1:]) else ""
+    cause = f"{type(error).__name__}: {one_line(error)}"
+    return FarmError(f"{where} raises {cause} before it starts fuzzing: fix the harness{advice}")
+
+
+def ended_early(path: pathlib.Path, printed: Printed) -> FarmError:
+    """Return the error for a harness that ran to its end."""
+    quoted = _quoted(printed)
+    return FarmError(
+        f"{path.name} ended without calling atheris.Setup and then atheris.Fuzz{quoted}: call both "
+        "when the file is run" + (f"; {_ADVICE}" if quoted else "")
+    )
+
+
+def _quoted(printed: Printed) -> str:
+    text = " ".join(mask("".join(printed)).split())
+    shown = text if len(text) <= SHOWN else f"…{text[-SHOWN:]}"
+    return f', after printing "{shown}"' if text else ""
 
 
 class SetupFlags(NamedTuple):
@@ -88,7 +152,7 @@ def load(record: Mapping[str, Any]) -> Callback:
     recorder.kept.append(sys.modules["__main__"])
     sys.modules["__main__"], sys.argv = module, [str(path), *settings.arguments]
     try:
-        with start_errors.recording() as printed, recorder.replacing(atheris):
+        with recording_errors() as printed, recorder.replacing(atheris):
             suspending.execute(tree, str(path), vars(module))
     except suspending.Suspended as stop:
         recorder.kept.append(stop)  # its frames hold the local variables of `main`
@@ -100,9 +164,9 @@ def load(record: Mapping[str, Any]) -> Callback:
         ) from error
     except (Exception, SystemExit) as error:  # the user needs one line, not a traceback
         if not recorder.is_fuzzing:
-            raise start_errors.failed(path, error, printed) from error
+            raise failed_start(path, error, printed) from error
     if recorder.callback is None or not recorder.is_fuzzing:
-        raise start_errors.ended(path, printed)
+        raise ended_early(path, printed)
     _rename(module, settings.module)
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)

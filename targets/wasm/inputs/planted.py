@@ -8,7 +8,6 @@ import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.wasm.inputs import instructions
 from fuzzfarm.targets.wasm.inputs.assembly import (
     DROP,
     END,
@@ -19,6 +18,7 @@ from fuzzfarm.targets.wasm.inputs.assembly import (
     TABLE,
     VOID,
     ZERO,
+    Section,
     importing,
     module,
     program,
@@ -29,7 +29,18 @@ from fuzzfarm.targets.wasm.inputs.assembly import (
 )
 from fuzzfarm.targets.wasm.inputs.leb128 import signed, unsigned
 from fuzzfarm.targets.wasm.inputs.module import BYTE_OF_TYPE, TYPE_NAMES
+from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS, SIMD, Operation
+from fuzzfarm.targets.wasm.reference.validator import proposal_of
 
+RETURN: Final = b"\x0f"
+"""An instruction that discards the operands, and after which any operands may be assumed."""
+_IMMEDIATES: Final = {
+    "": b"", "block": b"\x40" + END, "labels": b"\1\0\0", "types": b"\1\x7f", "heap": b"\x70",
+    "f32": bytes(4), "f64": bytes(8), "v128": bytes(16), "shuffle": bytes(16),
+    "memarg": b"\0\x27", "memarg_lane": b"\0\x27\1",
+    **dict.fromkeys(("type_table", "elem_table", "tables", "memories", "data_memory"), bytes(2)),
+}  # fmt: skip
+"""The immediates other than one zero. The offset is no opcode, so a loader cannot overlook it."""
 _UNSIGNED: Final = (107, 128, 0x1ABCD, 0x7654321, 0xFEDCBA98)
 _PAGES: Final = (11, 127, 128, 0xFFFF)
 _INDICES: Final = (3, 6, 129)
@@ -212,10 +223,10 @@ def _indexed(index: int) -> Iterator[tuple[str, bytes]]:
         yield "labels", program(b"\2\x40" * count + ZERO + branch % field + END * count)
     yield "bulk-elements", module(tables=tables, elements=[b"\2" + field + OFFSET + b"\0\0"])
     for code in (b"\x0c%b\0", b"\x0c\0%b", b"\x0e%b\0", b"\x0e\0%b", b"\x0d%b", b"\x10%b"):
-        body = ZERO * 3 + b"\xfc" + code % field + instructions.RETURN
+        body = ZERO * 3 + b"\xfc" + code % field + RETURN
         yield "bulk-indices", program(body, tables=tables, elements=[b"\1\0\0"] * count)
     for code in (b"\x08%b\0", b"\x09%b"):
-        body = ZERO * 3 + b"\xfc" + code % field + instructions.RETURN
+        body = ZERO * 3 + b"\xfc" + code % field + RETURN
         data = [b"\1\0"] * count
         yield (
             "bulk-indices",
@@ -231,7 +242,7 @@ def _indices() -> Iterator[Planted]:
 
 def _immediates() -> Iterator[Planted]:
     def running(code: bytes, value: int) -> bytes:
-        return program(code % unsigned(value) + instructions.RETURN, memories=[MEMORY])
+        return program(code % unsigned(value) + RETURN, memories=[MEMORY])
 
     lanes = b"\xfd\x0c" + bytes(16)
     for word, values, code in (
@@ -277,7 +288,7 @@ def _counts() -> Iterator[Planted]:
 
 
 def _terms() -> Iterator[Planted]:
-    for word, data, names in instructions.programs():
+    for word, data, names in opcode_programs():
         yield Planted(word, data, names)
     for letter, name in TYPE_NAMES.items():
         yield Planted("type-names", module(types=[b"\x60\1%c\0" % BYTE_OF_TYPE[letter]]), (name,))
@@ -327,3 +338,45 @@ def _flags() -> Iterator[Planted]:
     yield from _variants("limits", (module(memories=[entry]) for entry in limits))
     entries = (b"\x7f\0\x41%c\x0b" % value for value in (0, 1, 0x0B, 0x7F))
     yield from _variants("initializers", (module(globals=[entry]) for entry in entries))
+
+
+def opcode_programs() -> Iterator[tuple[str, bytes, tuple[str, ...]]]:
+    """Yield a word of `exposes`, a module, and the names of the related instructions in it."""
+    groups: dict[tuple[str, str, str], list[Operation]] = {}
+    for code, operation in OPERATIONS.items():
+        if operation.name not in ("else", "end"):
+            family = operation.name.partition(".")[0]
+            groups.setdefault((proposal_of(code), family, operation.immediate), []).append(
+                operation
+            )
+    for (proposal, _, _), group in groups.items():
+        word = "later-opcodes" if proposal else "opcodes"
+        if group[0].code >= SIMD:
+            word = "simd-opcodes"
+        body = b"".join(RETURN + _encoded(operation) for operation in group) + RETURN
+        names = tuple(operation.name.removesuffix("_typed") for operation in group)
+        yield word, program(body, b"\1\1\x7f", **_needed_by(group[0])), names
+
+
+def _encoded(operation: Operation) -> bytes:
+    prefix, number = divmod(operation.code, 1 << 16)
+    immediates = _IMMEDIATES.get(operation.immediate, b"\0")
+    if prefix:
+        return bytes([prefix]) + unsigned(number) + immediates
+    return bytes([number]) + immediates
+
+
+def _needed_by(operation: Operation) -> dict[str, Section]:
+    needs: dict[str, dict[str, Section]] = {
+        "mem": {"memories": [MEMORY]},
+        "table": {"tables": [TABLE]},
+        "global": {"globals": [GLOBAL]},
+        "func": {"exports": [b"\1f\0\0"]},
+        "elem": {"elements": [b"\1\0\0"]},
+        "data": {"data_count": b"\1", "data": [b"\1\0"]},
+    }
+    found: dict[str, Section] = {}
+    for kind, sections in needs.items():
+        if kind in operation.immediate:
+            found |= sections
+    return found

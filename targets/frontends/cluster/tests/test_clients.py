@@ -8,7 +8,7 @@ import types
 import pytest
 
 from fuzzfarm import FarmError, Rejected
-from fuzzfarm.targets.frontends.cluster import health
+from fuzzfarm.targets.frontends.cluster import trials
 from fuzzfarm.targets.frontends.cluster.clients import access
 from fuzzfarm.targets.frontends.cluster.interfaces import Node, Unreachable
 from fuzzfarm.targets.frontends.cluster.running import with_cluster
@@ -94,7 +94,7 @@ def test_a_missing_method_is_named(user_cluster):
 
 def roles_and_outcomes(cluster):
     cluster.found(cluster.settings.nodes)
-    health.await_health(cluster)
+    trials.await_health(cluster)
     seen = []
     for node in cluster.nodes:
         client = access.connect(cluster, node, 60)
