@@ -2,12 +2,14 @@
 
 import pytest
 
+from fuzzfarm.targets.kit.races import threads
 from fuzzfarm.targets.scheduler import reference
 from fuzzfarm.targets.scheduler.reference import faults
-from fuzzfarm.targets.scheduler.tests import samples, shapes, timers, wrapped
+from fuzzfarm.targets.scheduler.tests import racing, samples, shapes, timers, wrapped
 from fuzzfarm.targets.scheduler.tests.test_scheduler_faults_as_code import STORIES
+from fuzzfarm.targets.scheduler.tests.test_scheduler_races import RACES
 from fuzzfarm.targets.scheduler.tests.test_scheduler_timers import WRONG, story_of
-from fuzzfarm.targets.tests import exports, findings, machine_findings, machines
+from fuzzfarm.targets.tests import exports, findings, machine_findings, machines, races
 
 pytestmark = pytest.mark.integration
 
@@ -90,5 +92,18 @@ def test_the_bugs_of_timers_and_files(tmp_path, monkeypatch):
         assert machine_findings.pasted(found) == found.session[-1].outcome, (code, name)
         bugs.append(bug_of(found, name))
     monkeypatch.delenv("CRON_BUG")
+
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+@pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux")
+def test_the_races(tmp_path):
+    bugs = []
+    for name in ("runs twice", "added in a tick", "tasks"):
+        broken, fixed, plan, _ = RACES[name]
+        found = races.demonstrated("scheduler", broken, plan)
+        source = findings.source_of(found)
+        fixed_source = findings.source_of(found, (broken.__name__, fixed.__name__))
+        bugs.append(exports.Bug(name, source, [racing.__name__], fixed_source=fixed_source))
 
     assert exports.wrong_verdicts(tmp_path, bugs) == []

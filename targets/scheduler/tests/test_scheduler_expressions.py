@@ -22,7 +22,7 @@ from fuzzfarm.targets.scheduler.subjects import comparison
 from fuzzfarm.targets.scheduler.subjects.comparison import COMPARISON
 from fuzzfarm.targets.scheduler.tests import samples, wide_samples
 from fuzzfarm.targets.scheduler.tests.test_scheduler_timers import CORRECT
-from fuzzfarm.targets.tests import own_code
+from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit import attempts, drawing, notes, same_failure
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.explanations import FailedCase
@@ -158,19 +158,16 @@ def test_a_change_of_dialect_breaks_no_claim(other):
         (wide_samples.NeverLast, samples.Once),
     ],
 )
-def test_the_test_of_a_finding_fails_until_the_bug_is_fixed(code, fixed, monkeypatch):
+def test_the_test_of_a_finding_fails_until_the_bug_is_fixed(code, fixed, monkeypatch, request):
     claim, _ = next(regressions(fixed, code))
     failed = failed_case(claim, code)
-    script = EXPLAINER.explain(failed).script
-    assert stages.assessed(EXPLAINER, failed) is not None
-    body = "\n".join(script.test).replace("\n", "\n    ")
-    source = "\n".join(
-        [*script.imports, *script.definitions, "def test():", f"    {body}", "test()"]
+    found = stages.explained(
+        stages.assessed(EXPLAINER, failed), EXPLAINER.explain(failed), failed, ()
     )
-    with pytest.raises((AssertionError, IndexError, ValueError)):
-        exec(source, {})
+    source = findings.source_of(found)
+    assert not findings.passes(source, request)
     monkeypatch.setattr(wide_samples, code.__name__, fixed)
-    exec(source, {})
+    assert findings.passes(source, request), source
 
 
 @pytest.mark.integration
