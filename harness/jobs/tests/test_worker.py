@@ -21,8 +21,8 @@ from fuzzfarm.harness.engines import libfuzzer_output
 from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.failures.exit_cause import cause_of
-from fuzzfarm.harness.jobs import pipe as pipes
 from fuzzfarm.harness.jobs import worker as module
+from fuzzfarm.harness.jobs import worker as pipes
 from fuzzfarm.harness.jobs.worker import MAX_LINE_BYTES, READ_BYTES, READS, Pipe, Worker
 from fuzzfarm.harness.tests import starvation
 from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT, pause
