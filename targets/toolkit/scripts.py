@@ -50,7 +50,7 @@ class Script:
     imports: Sequence[str]
     """The import statements, each with one name."""
     definitions: Sequence[str] = ()
-    """The helper functions, classes and constants."""
+    """The helper functions, classes and constants. One that has an import is only for the test."""
     session: Sequence[Step]
     """The statements that show the failure. The last one gives the wrong outcome."""
     test: Sequence[str]

@@ -24,7 +24,7 @@ def session_of(script: Script, search_path: Sequence[str] = ()) -> list[Step]:
     steps = [Step(_simplified(code), outcome) for code, outcome in script.session]
     if FOLDER in names_in(step.code for step in steps):
         steps.insert(0, Step(NEW_FOLDER))
-    helpers = [*map(_simplified, script.definitions)]
+    helpers = [*map(_simplified, _without(script.definitions, script.imports))]
     codes = [step.code for step in steps]
     imports, definitions = _needed(script.imports, helpers, [*search_path, *codes])
     # One line for the standard modules keeps the report short.
@@ -40,7 +40,9 @@ def session_of(script: Script, search_path: Sequence[str] = ()) -> list[Step]:
 def test_of(script: Script) -> RegressionTest:
     """Return the parts of the test. Raise SyntaxError if the script is no Python."""
     body = "\n".join(script.test)
-    imports, definitions = _needed(script.imports, script.definitions, [body])
+    imports, definitions = _needed(
+        _without(script.imports, script.definitions), script.definitions, [body]
+    )
     fixtures = [name for name in _FIXTURES if name in names_in([body])]
     *parts, body = scripts.without_aliases([*imports, *definitions, body])
     count = len(imports)
@@ -55,6 +57,12 @@ def is_standard(statement: str) -> bool:
 def _simplified(source: str) -> str:
     """Return code for a session, which need not distinguish a rejection from an accident."""
     return source.replace(f"with {scripts.UNLESS_REJECTED}", "with contextlib.suppress(Exception)")
+
+
+def _without(statements: Sequence[str], others: Sequence[str]) -> list[str]:
+    """Return the statements that define none of the names which the others define."""
+    taken = {name for other in others for name in _binds(other)}
+    return [statement for statement in statements if not _binds(statement) & taken]
 
 
 def _needed(
