@@ -1,33 +1,26 @@
-"""Writes the Python code that drives each shape of reader, as `readers.py` drives it.
+"""Writes the recorded calls of a reader as a session, and the function `values_of` for a test.
 
-For a session, that is one statement for each call. For a test, it is the function `values_of`,
-which returns the list of values for some chunks.
+A fix may need other calls than the bug did. `values_of` therefore has the loop of `readers.py`
+around the calls that have read the sample, and returns the list of values for some chunks.
 """
 
 from __future__ import annotations
 
 import abc
-import contextlib
 import dataclasses
 from collections.abc import AsyncIterator, Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter
 from fuzzfarm.targets.kit.memory_streams import AsyncStream, Stream
-from fuzzfarm.targets.kit.readers import (
-    Buffered,
-    Fed,
-    Progress,
-    Reader,
-    Sample,
-    Streamed,
-    Whole,
-)
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit.readers import Buffered, Fed, Progress, Reader, Sample, Streamed, Whole
 from fuzzfarm.targets.kit.value_code import class_name, part_sources
 from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.literals import literal
-from fuzzfarm.targets.toolkit.scripts import indented
+from fuzzfarm.targets.toolkit.owed import Source
+from fuzzfarm.targets.toolkit.same_failure import error_of
+from fuzzfarm.targets.toolkit.scripts import block
 
 MOST_CALLS: Final = 2000
 _COLLECT: Final = """\
@@ -42,62 +35,47 @@ class Socket:
         return next(filter(None, (chunk.read(size) for chunk in self.chunks)), b"")"""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Trace:
-    """The calls with which a reader has read some chunks."""
+class Trace(NamedTuple):
+    """The calls with which a reader has read some chunks, without those that only iterate."""
 
+    creations: list[Call]
     made: list[Call]
-    count: int
-    """The number of values."""
+    """The other calls, from the first one that has got bytes."""
+    value_count: int
     has_failed: bool
 
     @classmethod
     def of(cls, reader: Reader, chunks: Sequence[bytes]) -> Trace:
         """Run the reader."""
         values: list[object] = []
-        has_failed = True
-        with calls.recording(MOST_CALLS) as made, contextlib.suppress(Exception):
-            reader.shape(chunks, values)
-            has_failed = False
-        return cls([*made], len(values), has_failed)
-
-    @property
-    def with_bytes(self) -> list[Call]:
-        """The calls that have got bytes."""
-        return [call for call in self.made if _has_bytes(call)]
-
-    def is_satisfied(self, wanted: int) -> bool:
-        """Return whether a last call that gives no value would add nothing to a session."""
-        return not self.has_failed and self.count >= max(wanted, 1)
+        with calls.recording(MOST_CALLS) as recorded:
+            error = error_of(reader.shape, chunks, values)
+        code = reader.shape.code
+        is_fed = isinstance(reader.shape, Fed)
+        maker = code.function if is_fed and not code.is_method else code.owner
+        creations = [call for call in recorded if call.function == maker]
+        made = [call for call in recorded if call.function not in (maker, iter, next, anext)]
+        if is_fed and made and not made[0].arguments:
+            del made[0]  # it has only shown how the getter reports that it has no value
+        if len(recorded) == MOST_CALLS:  # the first calls are lost
+            made = []
+        return cls(creations, made, len(values), error is not None)
 
 
-def _has_bytes(call: Call) -> bool:
-    return bool(call.arguments) and isinstance(call.arguments[0], bytes | bytearray)
+class ReaderCode(CallWriter, abc.ABC):
+    """The writer of the calls of one reader."""
 
+    receiver = ""
+    """The variable of the object that keeps the reader's state, if there is one."""
 
-def _listed(source: str, result: object) -> str:
-    """Return an expression that consumes a result if that is an iterator."""
-    if isinstance(result, AsyncIterator):
-        return f"asyncio.run(collect({source}))"
-    return f"list({source})" if isinstance(result, Iterator) else source
-
-
-def _block(header: str, *body: str) -> str:
-    return "\n".join([header, *indented(body)])
-
-
-def _arguments(chunks: Sequence[bytes]) -> str:
-    return ", ".join(map(literal, chunks))
-
-
-class ReaderCode(abc.ABC):
-    """The code for one reader."""
-
-    def __init__(self, reader: Reader, sample: Sample) -> None:
-        """Let the reader read the sample, which shows the details of its interface."""
-        self.usual = Trace.of(reader, [sample.first + sample.second])
-        self.spelling = Spelling.of(reader.shape.code, self.usual.made)
-        self.imports = [*self.spelling.imports, "import contextlib", "import io"]
+    def __init__(self, reader: Reader, usual: Trace, awaiting: Awaiting = Awaiting.RUN) -> None:
+        """Take the trace of the sample, which shows the details of the reader's interface."""
+        super().__init__(reader.shape.code, usual.made, awaiting)
+        self.usual = usual
+        self.imports: list[str] = []
+        self._results = {
+            call.operation: call.value for call in usual.made if call.ending is Ending.RESULT
+        }
 
     @property
     def definitions(self) -> list[str]:
@@ -108,147 +86,117 @@ class ReaderCode(abc.ABC):
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
 
-    @abc.abstractmethod
-    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:
-        """Return the calls of a trace. A correct reader would have given `wanted` values."""
+    def session(self, chunks: Sequence[bytes], made: Sequence[Call]) -> list[str]:  # noqa: ARG002 - for streams
+        """Return the statements for recorded calls that have read the chunks."""
+        return [*self._creation(), *map(self.listed, made)]
 
     def values(self, chunks: Sequence[bytes], count: int) -> str:
         """Return an expression for the list of values. Of a stream, it takes `count` values."""
-        return self.values_from(_arguments(chunks), count)
+        return self.values_from(", ".join(map(literal, chunks)), count)
 
     def values_from(self, arguments: str, count: int | str) -> str:  # noqa: ARG002 - for streams
         """Return that expression for chunks and a count that are source code."""
         return f"values_of({arguments})"
 
-    def named(self, kind: type) -> str:
-        """Return the name of a class, and import it."""
-        return class_name(kind, self.imports)
+    def listed(self, call: Call, data: str = "") -> str:
+        """Return a call that consumes its result. `data` replaces the bytes that it has got."""
+        if data:
+            call = dataclasses.replace(call, arguments=(Source(data), *call.arguments[1:]))
+        source = self.expression(call, self.receiver)
+        result = self._results.get(call.operation)
+        if isinstance(result, AsyncIterator):
+            return self._awaiting.format(f"collect({source})")
+        return f"list({source})" if isinstance(result, Iterator) else source
+
+    def _creation(self) -> list[str]:
+        if not self.receiver:
+            return []
+        return [f"{self.receiver} = {self.expression(self.usual.creations[-1])}"]
 
     def _unless_waiting(self, waiting: type[Exception] | None, statement: str) -> str:
         if waiting is None:
             return statement
-        return _block(f"with contextlib.suppress({self.named(waiting)}):", statement)
+        return block(f"with contextlib.suppress({class_name(waiting, self.imports)}):", statement)
 
 
 class FedCode(ReaderCode):
     """The code for an object that is fed with chunks."""
 
-    def __init__(self, reader: Reader, sample: Sample, shape: Fed) -> None:
-        """Learn which of the methods are awaited."""
-        super().__init__(reader, sample)
-        self._shape = shape
-        name = self.spelling.qualname
-        self._parser = "instance" if name == "parser" else "parser"
-        owner = name.rpartition(".")[0] if self.spelling.is_method else name
-        self._creation = f"{self._parser} = {owner}()"
-        self._feeding = self.usual.with_bytes[0]
-        self._getting = next((call for call in self.usual.made[::-1] if not call.arguments), None)
+    receiver = "parser"
 
-    def _feed(self, chunk: str) -> str:
-        call = f"{self._parser}.{self._shape.feed}({chunk})"
-        if self._feeding.is_awaited:
-            call = f"asyncio.run({call})"
-        if self._shape.getter:
-            return call
-        return _listed(call, self._feeding.value)
-
-    def _get(self) -> str:
-        assert self._getting is not None, "the sample has needed the getter"
-        if self._shape.getter == "__iter__":
-            return f"list({self._parser})"
-        call = f"{self._parser}.{self._shape.getter}()"
-        if self._getting.is_awaited:
-            call = f"asyncio.run({call})"
-        if self._shape.is_single:
-            return call
-        return _listed(call, self._getting.value)
+    def __init__(self, reader: Reader, usual: Trace, shape: Fed) -> None:
+        super().__init__(reader, usual)
+        self.shape = shape
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
-        start = [self._creation, "values = []"]
-        if not self._shape.getter:
-            steps = [f"values += {self._feed('chunk')} or []"]
-        elif not self._shape.is_single:
-            steps = [self._feed("chunk"), f"values += {self._get()} or []"]
+        start = [*self._creation(), "values = []"]
+        feed = self.listed(self.usual.made[0], "chunk")
+        get = self.listed(self.usual.made[-1])
+        if not self.shape.getter:
+            steps = [f"values += {feed} or []"]
+        elif not self.shape.is_single:
+            steps = [feed, f"values += {get} or []"]
         else:
-            nothing, waiting = self._shape.nothing()
-            # The bound ends the test of a getter that never runs dry.
-            take = [f"values.append({self._get()})"]
+            nothing, waiting = self.shape.nothing()
+            take = [f"values.append({get})"]
             if waiting is None:
-                if nothing is None or nothing is False:
-                    marker = repr(nothing)
-                else:  # a sentinel has no literal, so the test asks the new parser for it
+                marker = repr(nothing)
+                if nothing is not None and nothing is not False:
+                    # A sentinel has no literal, so the test asks the new parser for it.
                     marker = "nothing"
-                    start.append(f"nothing = {self._get()}")
-                is_dry = _block(f"if (value := {self._get()}) is {marker}:", "break")
+                    start.append(f"nothing = {get}")
+                is_dry = block(f"if (value := {get}) is {marker}:", "break")
                 take = [is_dry, "values.append(value)"]
-            loop = _block("for _ in range(sum(map(len, chunks))):", *take)
-            steps = [self._feed("chunk"), self._unless_waiting(waiting, loop)]
-        feeding = _block("for chunk in chunks:", *steps)
-        return _block("def values_of(*chunks):", *start, feeding, "return values")
-
-    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:  # noqa: ARG002 - other readers need them
-        """Return the calls of a trace."""
-        steps: list[str] = []
-        for call in trace.made:
-            if _has_bytes(call):
-                steps.append(self._feed(literal(call.arguments[0])))
-            elif steps and not call.arguments:
-                steps.append(self._get())
-        if self._shape.is_single and trace.is_satisfied(wanted):
-            steps.pop()
-        return [self._creation, *steps]
+            # The bound ends the test of a getter that never runs dry.
+            loop = block("for _ in range(sum(map(len, chunks))):", *take)
+            steps = [feed, self._unless_waiting(waiting, loop)]
+        feeding = block("for chunk in chunks:", *steps)
+        return block("def values_of(*chunks):", *start, feeding, "return values")
 
 
 class FunctionCode(ReaderCode):
     """The code for a function that keeps no state, so that each call stands for itself."""
 
-    def __init__(self, reader: Reader, sample: Sample, shape: Buffered | Whole) -> None:
-        """Keep the result for the sample, whose class shows how to take results apart."""
-        super().__init__(reader, sample)
+    def __init__(self, reader: Reader, usual: Trace, shape: Buffered | Whole) -> None:
+        super().__init__(reader, usual)
         self.shape = shape
-        self.result = self.usual.with_bytes[0].value
-
-    @property
-    def is_in_place(self) -> bool:
-        """Whether the function removes the message from its argument."""
-        return isinstance(self.shape, Buffered) and self.shape.progress is Progress.IN_PLACE
+        self.result = usual.made[0].value
+        """The result for the sample, whose class shows how to take results apart."""
+        self._is_in_place = isinstance(shape, Buffered) and shape.progress is Progress.IN_PLACE
 
     def call(self, buffer: bytes) -> str:
         """Return one call."""
-        return self._call(self._literal(buffer))
+        return self.listed(self.usual.made[0], self._literal(buffer))
 
     def _literal(self, buffer: bytes) -> str:
-        return literal(bytearray(buffer) if self.is_in_place else buffer)
-
-    def _call(self, buffer: str) -> str:
-        offset = self.shape.offset if isinstance(self.shape, Buffered) else ()
-        return _listed(self.spelling.call(buffer, *map(str, offset)), self.result)
+        return literal(bytearray(buffer) if self._is_in_place else buffer)
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
         shape = self.shape
+        usual = self.usual.made[0]
         start = "values = []"
         if isinstance(shape, Buffered):
             start = f"values, data = [], {self._literal(b'')}"
             taking = self._unless_waiting(shape.waiting, self._loop(shape))
-            reading = _block("for chunk in chunks:", "data += chunk", taking)
+            reading = block("for chunk in chunks:", "data += chunk", taking)
         elif shape.split is None:
-            call = self._call('b"".join(chunks)')
+            call = self.listed(usual, 'b"".join(chunks)')
             reading = self._unless_waiting(shape.waiting, f"values += {call} or []")
         else:
-            is_dry = _block(f"if (value := {self._call('chunk')}) is None:", "break")
-            loop = _block("for chunk in chunks:", is_dry, "values.append(value)")
+            is_dry = block(f"if (value := {self.listed(usual, 'chunk')}) is None:", "break")
+            loop = block("for chunk in chunks:", is_dry, "values.append(value)")
             reading = self._unless_waiting(shape.waiting, loop)
-        return _block("def values_of(*chunks):", start, reading, "return values")
+        return block("def values_of(*chunks):", start, reading, "return values")
 
     def _loop(self, shape: Buffered) -> str:
         """Return the loop that takes all complete messages from `data`."""
         add = "values.extend" if shape.returns_all else "values.append"
-        call = self._call("data")
-        if self.is_in_place:
-            is_dry = _block("if len(data) == size:", "break")
-            return _block("while size := len(data):", f"value = {call}", is_dry, f"{add}(value)")
+        call = self.listed(self.usual.made[0], "data")
+        if self._is_in_place:
+            is_dry = block("if len(data) == size:", "break")
+            return block("while size := len(data):", f"value = {call}", is_dry, f"{add}(value)")
         fields = part_sources(self.result, "result")
         progress = fields.pop(shape.index)
         value = fields[0] if len(fields) == 1 else f"({', '.join(fields)})"
@@ -258,7 +206,7 @@ class FunctionCode(ReaderCode):
             has_used = f"{progress} not in (None, data)"
             rest = f"bytes({progress})"
         header = f"while data and (result := {call}) and {has_used}:"
-        return _block(header, f"{add}({value})", f"data = {rest}")
+        return block(header, f"{add}({value})", f"data = {rest}")
 
     def values(self, chunks: Sequence[bytes], count: int) -> str:
         """Return an expression for the list of values."""
@@ -266,49 +214,23 @@ class FunctionCode(ReaderCode):
             chunks = self.shape.split(b"".join(chunks))
         return super().values(chunks, count)
 
-    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:
-        """Return the calls of a trace."""
-        made = trace.with_bytes
-        if len(chunks) == 1 and trace.is_satisfied(wanted):
-            made = made[: trace.count]
-        return [self.call(bytes(call.arguments[0])) for call in made]  # type: ignore[call-overload]  # these calls got bytes
-
 
 class StreamCode(ReaderCode):
     """The code for a reader of a file, a socket or an asyncio stream."""
 
-    def __init__(self, reader: Reader, sample: Sample, shape: Streamed) -> None:
-        """Learn where the stream goes, and which kind of stream it is."""
-        super().__init__(reader, sample)
+    def __init__(self, reader: Reader, usual: Trace, shape: Streamed) -> None:
+        super().__init__(reader, usual, Awaiting.AWAIT if shape.is_async else Awaiting.RUN)
         self.shape = shape
-        made = [call for call in self.usual.made if call.ending is Ending.RESULT]
-        given = next(call for call in made if call.arguments)
-        stream = given.arguments[0]
-        assert isinstance(stream, Stream | AsyncStream), "the first argument is the stream"
-        self._is_socket = isinstance(stream, Stream) and stream.is_socket
-        self._preparation: list[str] = []
-        self._take = f"{self.spelling.qualname}(stream)"
-        first = given
-        if self.spelling.is_method:
-            owner, _, method = self.spelling.qualname.rpartition(".")
-            if given.function is shape.code.owner:
-                arguments = ["stream", "None"][: len(given.arguments)]  # see `readers._taking`
-                self._preparation = [f"reader = {owner}({', '.join(arguments)})"]
-                self._take = f"reader.{method}()"
-            else:
-                self._preparation = [f"reader = {owner}()"]
-                self._take = f"reader.{method}(stream)"
-            first = made[1]  # the call before it has made the instance
-        self._result = first.value
-        if first.is_awaited and shape.is_async:
-            self._take = f"await {self._take}"
-        elif first.is_awaited:
-            self._take = f"asyncio.run({self._take})"
-
-    @property
-    def is_iterator(self) -> bool:
+        if shape.code.is_method:
+            self.receiver = "reader"
+        self.is_iterator = isinstance(usual.made[0].value, Iterator | AsyncIterator)
         """Whether one call gives all values."""
-        return isinstance(self._result, Iterator | AsyncIterator)
+        given = (each for call in (*usual.creations, *usual.made) for each in call.arguments)
+        self._is_socket = any(isinstance(each, Stream) and each.is_socket for each in given)
+
+    def value(self, value: object) -> str:
+        """Return the expression for an argument."""
+        return "stream" if isinstance(value, Stream | AsyncStream) else super().value(value)
 
     def _stream(self, chunks: str, joined: str) -> str:
         if self._is_socket:
@@ -317,24 +239,20 @@ class StreamCode(ReaderCode):
 
     def values_of(self) -> str:
         """Return the definition of `values_of`."""
-        header = "def values_of(*chunks, count):"
-        values = f"[{self._take} for _ in range(count)]"
-        if self.is_iterator:
-            header = "def values_of(*chunks):"
-            is_async = isinstance(self._result, AsyncIterator)
-            loop = "async for" if is_async else "for"
-            values = f"[value {loop} value in {self._take}]"
-        end = [*self._preparation, f"return {values}"]
+        header = "def values_of(*chunks):"
+        values = self.listed(self.usual.made[0])
+        if not self.is_iterator:
+            header = "def values_of(*chunks, count):"
+            values = f"[{values} for _ in range(count)]"
+        end = [*self._creation(), f"return {values}"]
         if not self.shape.is_async:
-            return _block(header, self._stream("*chunks", 'b"".join(chunks)'), *end)
+            return block(header, self._stream("*chunks", 'b"".join(chunks)'), *end)
         # The chunks arrive one after the other, because a StreamReader joins those that it has.
-        return _block(
+        return block(
             f"async {header}",
             "stream, later = asyncio.StreamReader(), asyncio.get_running_loop().call_later",
-            _block(
-                "for index, chunk in enumerate(chunks):",
-                "later(index / 100, stream.feed_data, chunk)",
-            ),
+            "for index, chunk in enumerate(chunks):",
+            "    later(index / 100, stream.feed_data, chunk)",
             "later(len(chunks) / 100, stream.feed_eof)",
             *end,
         )
@@ -345,25 +263,22 @@ class StreamCode(ReaderCode):
         if not self.is_iterator:
             given.append(f"count={count}")
         call = f"values_of({', '.join(given)})"
-        return f"asyncio.run({call})" if self.shape.is_async else call
+        return Awaiting.RUN.format(call) if self.shape.is_async else call
 
-    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:
-        """Return the calls of a trace. An asyncio stream needs the helper function."""
-        count = trace.count
-        if not trace.is_satisfied(wanted):
-            count += 1  # the call that has failed, or that has given no value
+    def session(self, chunks: Sequence[bytes], made: Sequence[Call]) -> list[str]:
+        """Return the statements for recorded calls. An asyncio stream needs the helper function."""
         if self.shape.is_async:
-            return [self.values(chunks, count)]
-        takes = [_listed(self._take, self._result)] * (1 if self.is_iterator else count)
-        stream = self._stream(_arguments(chunks), literal(b"".join(chunks)))
-        return [stream, *self._preparation, *takes]
+            return [self.values(chunks, len(made))]
+        stream = self._stream(", ".join(map(literal, chunks)), literal(b"".join(chunks)))
+        return [stream, *super().session(chunks, made)]
 
 
 def code_of(reader: Reader, sample: Sample) -> ReaderCode:
     """Return the code for a reader that has fitted this sample. This runs the reader."""
     shape = reader.shape
+    usual = Trace.of(reader, [sample.first + sample.second])
     if isinstance(shape, Fed):
-        return FedCode(reader, sample, shape)
+        return FedCode(reader, usual, shape)
     if isinstance(shape, Streamed):
-        return StreamCode(reader, sample, shape)
-    return FunctionCode(reader, sample, shape)
+        return StreamCode(reader, usual, shape)
+    return FunctionCode(reader, usual, shape)

@@ -6,10 +6,12 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.readers import Sample
-from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Holds, Source
 from fuzzfarm.targets.toolkit.scripts import Script, Setting
 
 DATA_IN: Final = """\
@@ -37,54 +39,62 @@ class SampleCall(NamedTuple):
 
     def script(self, conditions: Sequence[str]) -> Script:
         """Return the script for conditions on `found`, the list of the scalars in the result."""
-        results = {"found": f"data_in({self.call})"}
-        assertion = " and ".join([*conditions, *self.progress])
-        return scripts.asserting(self.setting, results, assertion, shown=[self.call])
+        owed = Holds(" and ".join([*conditions, *self.progress]))
+        return writing.script(self.setting, {"found": f"data_in({self.call})"}, owed, [self.call])
 
 
-def setting_of(spelling: Spelling, *statements: str) -> Setting:
-    """Return the setting for calls whose results may be passed to `data_in`."""
-    return Setting(
-        [*spelling.imports, "import collections.abc", "import io"], statements, [DATA_IN]
-    )
+class SampleWriter(CallWriter):
+    """The writer of calls that the code may no longer answer, so that it makes none of them."""
 
+    def setting(self, *statements: str) -> Setting:
+        """Return the setting for calls whose results may be passed to `data_in`."""
+        return self.spelling.setting(["import collections.abc"], statements, [DATA_IN])
 
-def call_of(shape: str, spelling: Spelling, sample: Sample) -> SampleCall | None:
-    """Return the call for a shape, unless its name leaves the call open."""
-    stream = sample.first + sample.second
-    way, _, results = shape.partition(" -> ")
-    if way == "read(stream)" and not spelling.is_method:
-        setting = setting_of(spelling, f"stream = io.BytesIO({literal(stream)})")
-        return SampleCall(setting, f"[{spelling.call('stream')} for _ in range(2)]", 2)
-    if way.startswith("feed("):
-        return _fed(way, spelling, stream, is_single=results == "value")
-    if not way.startswith("parse("):
-        return None
-    given = {"parse(message)": sample.first, "parse(bytearray)": bytearray(stream)}
-    arguments = [literal(given.get(way, stream))]
-    if "offset" in way:
-        arguments.append("0")
-    reads_both = "values" in results
-    used = len(stream if reads_both else sample.first)
-    progress = {"count": used, "rest": stream[used:]}
-    conditions = [f"{literal(progress[name])} in found" for name in progress if name in results]
-    messages = 2 if reads_both else 1
-    return SampleCall(setting_of(spelling), spelling.call(*arguments), messages, conditions)
+    def call(self, *arguments: object) -> str:
+        """Return a call of the code itself."""
+        code = self._code
+        if not code.is_method:
+            return self.expression(Call.of(code.function, arguments, None))
+        _, _, name = code.name.qualname.rpartition(".")
+        return self._of_method(self._creation(), name, *arguments)
 
+    def reading(self, shape: str, sample: Sample) -> SampleCall | None:
+        """Return the call for a shape, unless its name leaves the call open."""
+        stream = sample.first + sample.second
+        way, _, results = shape.partition(" -> ")
+        if way == "read(stream)" and not self._code.is_method:
+            setting = self.setting(f"stream = io.BytesIO({literal(stream)})")
+            return SampleCall(setting, f"[{self.call(Source('stream'))} for _ in range(2)]", 2)
+        if way.startswith("feed("):
+            return self._fed(way, stream, is_single=results == "value")
+        if not way.startswith("parse("):
+            return None
+        given = {"parse(message)": sample.first, "parse(bytearray)": bytearray(stream)}
+        arguments: list[object] = [given.get(way, stream)]
+        if "offset" in way:
+            arguments.append(0)
+        reads_both = "values" in results
+        used = len(stream if reads_both else sample.first)
+        progress = {"count": used, "rest": stream[used:]}
+        conditions = [f"{literal(progress[name])} in found" for name in progress if name in results]
+        return SampleCall(self.setting(), self.call(*arguments), 2 if reads_both else 1, conditions)
 
-def _fed(way: str, spelling: Spelling, stream: bytes, *, is_single: bool) -> SampleCall | None:
-    owner, _, feed = spelling.qualname.rpartition(".")
-    if not spelling.is_method:
-        owner = spelling.qualname
+    def _fed(self, way: str, stream: bytes, *, is_single: bool) -> SampleCall:
         feed = "feed"
-    creation = f"parser = {owner}()"
-    feeding = f"parser.{feed}({literal(stream)})"
-    getter = _WITH_GETTER.fullmatch(way)
-    if getter is None:
-        return SampleCall(setting_of(spelling, creation), spelling.awaited(feeding), 2)
-    if spelling.is_awaited:  # either of the two methods may be the coroutine function
-        return None
-    call = f"list(parser.{getter[1]}())"
-    if is_single:
-        call = f"[parser.{getter[1]}() for _ in range(2)]"
-    return SampleCall(setting_of(spelling, creation, feeding), call, 2)
+        if self._code.is_method:
+            _, _, feed = self._code.name.qualname.rpartition(".")
+        creation = f"parser = {self._creation()}"
+        feeding = self._of_method("parser", feed, stream)
+        getter = _WITH_GETTER.fullmatch(way)
+        if getter is None:
+            return SampleCall(self.setting(creation), feeding, 2)
+        get = self._of_method("parser", getter[1])
+        call = f"[{get} for _ in range(2)]" if is_single else f"list({get})"
+        return SampleCall(self.setting(creation, feeding), call, 2)
+
+    def _creation(self) -> str:
+        return self.expression(Call.of(self._code.owner or self._code.function, (), None))
+
+    def _of_method(self, receiver: str, name: str, *arguments: object) -> str:
+        method = getattr(self._code.owner or self._code.function, name, None)
+        return self.expression(Call(name, arguments, {}, function=method), receiver)

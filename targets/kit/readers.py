@@ -18,6 +18,7 @@ from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.memory_streams import AsyncStream, Stream
 from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Between
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
 from fuzzfarm.targets.toolkit.values import flattened, only_holds, parts
 
@@ -279,6 +280,7 @@ class Buffered:
                     raise Violation(
                         "the parser claims to have read bytes that it was not given",
                         f"{used} bytes of {buffer[:80]!r}",
+                        owed=Between(0, len(buffer), may_reject=True),
                     )
                 if not used:
                     break

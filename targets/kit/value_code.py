@@ -52,7 +52,9 @@ def source_of(wanted: object, value: object, source: str, depth: int = MOST_DEPT
     >>> source_of(7, [{"number": 7}], "values")
     'values[0]["number"]'
     """
-    if type(value) is type(wanted):
+    if isinstance(wanted, bytes) and type(value) in (bytearray, memoryview):
+        return source if value == wanted else ""
+    if issubclass(type(value), type(wanted)) and type(value) is not bool:
         return source if value == wanted else ""
     if not depth or issubclass(type(value), BaseException):
         return ""

@@ -11,6 +11,8 @@ from fuzzfarm.targets.kit.reader_scripts import ReaderScripts
 from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.kit.tests import line_readers
 from fuzzfarm.targets.tests import findings
+from fuzzfarm.targets.toolkit.owed import Answers
+from fuzzfarm.targets.toolkit.scripts import ALIAS
 
 SAMPLE = readers.Sample(
     b"one\n", b"two\n", [b"one", b"two"].__eq__, lambda data: data.splitlines(keepends=True)
@@ -38,7 +40,7 @@ SCRIPTS = {
     "chunks": ("strips", lambda writer: writer.returning([b"b\n ", b"a\n"], ['b"b"', 'b" a"'])),
     "no value": ("early", lambda writer: writer.withholding([b"x"])),
     "no second value": ("early", lambda writer: writer.withholding([b"a\nx"], 1, may_reject=True)),
-    "error": ("trips", lambda writer: writer.raising([b"x\n"], IndexError(), may_reject=False)),
+    "error": ("trips", lambda writer: writer.answering([b"x\n"], Answers(IndexError()))),
 }
 
 
@@ -53,7 +55,7 @@ def test_a_session_has_the_calls_up_to_the_wrong_value(name, monkeypatch):
     monkeypatch.setattr(line_readers, "BUGS", {"strips"})
     script = SCRIPTS["one value"][1](writer_for(name))
 
-    assert [step.code for step in script.session] == SESSIONS[name]
+    assert [step.code.replace(ALIAS, "") for step in script.session] == SESSIONS[name]
     assert "b'a'" in running.session(sources.session_of(script), [])[0][-1].outcome
 
 

@@ -30,11 +30,12 @@ def _require_documented_class(data: bytes, subject: Implementation) -> None:
     found = subject.classify(data)
     if found not in (expected, TOO_COMPLEX):
         violation = Violation(
-            f"classify: a {expected} statement is misclassified",
+            f"a {expected} statement is misclassified",
             repr(data[:80]),
+            check="classify",
             expected=expected,
             actual=found,
             key=f"classify: {expected} taken for {found or 'nothing'}",
-            facts=labels.Mislabelled(data.decode("utf-8", "replace"), labels.Owed.FIRST_WORD),
+            owed=labels.RightLabel(data.decode("utf-8", "replace"), labels.Wanted.FIRST_WORD),
         )
         raise rules.STATEMENT_TYPES.broken(violation)

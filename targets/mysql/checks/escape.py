@@ -70,6 +70,11 @@ def check(data: bytes, subject: Implementation) -> None:
     case = read(data)
     note("settings", lambda: {"charset": case.charset, "backslash_escapes": case.backslash_escapes})
     note("call", lambda: call_of(case))
+    require(subject, case)
+
+
+def require(subject: Implementation, case: EscapeInput) -> None:
+    """Raise Violation if the statements for one case are wrong."""
     wrong = wrong_in(subject, case)
     if wrong is not None:
         case, wrong = _alone(subject, case) or (case, wrong)

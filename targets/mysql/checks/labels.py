@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import enum
 import re
 from typing import Final, NamedTuple
@@ -15,6 +16,7 @@ from fuzzfarm.targets.mysql.interface import Features, Parts
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import Rule
 
 UNKNOWN: Final = catalog.STATEMENTS[Kind.UNKNOWN][0]
@@ -33,7 +35,7 @@ _ONLY_WORDS: Final = re.compile(
 )
 
 
-class Owed(enum.Enum):
+class Wanted(enum.Enum):
     """The labels that a rule can demand for a statement."""
 
     READ = enum.auto()
@@ -44,11 +46,12 @@ class Owed(enum.Enum):
     """The class that a library documents for the statement's first word."""
 
 
-class Mislabelled(NamedTuple):
-    """The facts of a wrong label."""
+@dataclasses.dataclass(frozen=True)
+class RightLabel(Owed):
+    """The label that a statement is owed."""
 
     text: str
-    owed: Owed
+    wanted: Wanted
     kind: Kind | None = None
     """The kind that the input has stated, if any."""
 
@@ -82,8 +85,9 @@ def require(text: str, parts: Parts, kind: Kind | None = None) -> None:
                 raise Violation(
                     _summary(text, statement, demand, parts),
                     shown(text),
+                    check="classify",
                     actual=label,
-                    facts=Mislabelled(text, Owed.READ if demand.is_read else Owed.NO_READ),
+                    owed=RightLabel(text, Wanted.READ if demand.is_read else Wanted.NO_READ),
                 )
     _require_distinct(text, label, parts)
     _require_any_case(text, label, parts)
@@ -102,13 +106,14 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
     with rule:
         if (label == parts.read_label) != is_read:
             called = _CALLED[Kind.SELECT] if is_read else _CALLED.get(kind, _CALLED[Kind.WRITE])
-            summary = f"classify: {called} counts as {'no' if is_read else 'a'} read"
+            summary = f"{called} counts as {'no' if is_read else 'a'} read"
             raise Violation(
                 summary,
                 shown(text),
+                check="classify",
                 actual=label,
-                key=f"{summary}: {kind}" if is_read and kind is not Kind.SELECT else summary,
-                facts=Mislabelled(text, Owed.READ if is_read else Owed.NO_READ, kind),
+                key=f"classify: {summary}: {kind}" if is_read and kind is not Kind.SELECT else None,
+                owed=RightLabel(text, Wanted.READ if is_read else Wanted.NO_READ, kind),
             )
 
 
@@ -176,22 +181,22 @@ def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> 
         return (parts.label(simpler) == parts.read_label) == demand.is_read
 
     if demand.rule.name == rules.DISTRUSTS.name:
-        return "classify: a SELECT in a distrusted form counts as a read"
+        return "a SELECT in a distrusted form counts as a read"
     if demand.rule is rules.READS:
         # Leading spaces keep the key that stored crashes have for them.
         simpler = " ".join(text.split())
         if simpler != text.lstrip(" ") and is_right(simpler):
-            return "classify: whitespace turns a SELECT into no read"
+            return "whitespace turns a SELECT into no read"
     elif demand.is_read:
         if statement.forms and is_right(statement.plain):
-            return "classify: an ignored form turns a read into no read"
+            return "an ignored form turns a read into no read"
     elif statement.has_inner_comment and is_right(statement.plain):
-        return "classify: a comment makes a statement count as a read"
+        return "a comment makes a statement count as a read"
     if demand.is_read and statement.kind is Kind.SELECT:
-        return f"classify: {_CALLED[Kind.SELECT]} counts as no read"
+        return f"{_CALLED[Kind.SELECT]} counts as no read"
     if demand.is_read:
-        return "classify: a declared read counts as no read"
-    return f"classify: {_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"
+        return "a declared read counts as no read"
+    return f"{_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"
 
 
 def _require_distinct(text: str, label: object, parts: Parts) -> None:
@@ -202,10 +207,11 @@ def _require_distinct(text: str, label: object, parts: Parts) -> None:
     with rules.DISTINGUISHES.for_words([verb]):
         if label == parts.label(UNKNOWN):
             raise Violation(
-                "classify: a known statement gets the label of an unknown one",
+                "a known statement gets the label of an unknown one",
                 f"{text!r} and {UNKNOWN!r}",
+                check="classify",
                 actual=label,
-                facts=Mislabelled(text, Owed.NOT_UNKNOWN),
+                owed=RightLabel(text, Wanted.NOT_UNKNOWN),
             )
 
 
@@ -221,9 +227,10 @@ def _require_any_case(text: str, label: object, parts: Parts) -> None:
             rules.CASE.excuse("quotes-the-statement")
             return
         raise Violation(
-            "classify: the class depends on the case of a keyword",
+            "the class depends on the case of a keyword",
             f"{text!r} and {text.upper()!r}",
+            check="classify",
             expected=upper,
             actual=label,
-            facts=Mislabelled(text, Owed.AS_UPPER_CASE),
+            owed=RightLabel(text, Wanted.AS_UPPER_CASE),
         )

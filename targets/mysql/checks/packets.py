@@ -15,6 +15,7 @@ from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import SmallPeak
 
 PEAK: Final = resource.Bound(fixed=1 << 20, per_byte=400)
 """The limit on peak memory.
@@ -68,9 +69,10 @@ def _check_client(data: bytes, subject: Implementation) -> None:
         allowed += COPIES * executions * parameters.size_bytes(dialog.options.parameters)
     if used > allowed:
         violation = Violation(
-            "packets: memory not bounded by the bytes received",
+            "memory not bounded by the bytes received",
             f"{used:,} bytes for an input of {len(data):,} bytes; the limit is {allowed:,}",
-            facts=allowed,
+            check="packets",
+            owed=SmallPeak(allowed),
         )
         raise rules.CLIENT_MEMORY.broken(violation)
 
@@ -102,8 +104,9 @@ def _converse(dialog: Dialog, subject: Implementation) -> None:
             raise
         name = type(error).__name__
         violation = Violation(
-            f"packets: malformed packets cause an undocumented {name}",
+            f"malformed packets cause an undocumented {name}",
             f"{error}",
+            check="packets",
             key=f"packets: {name} for malformed packets",
         )
         raise rules.DOCUMENTED_ERRORS.broken(violation) from error

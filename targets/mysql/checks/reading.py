@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import dataclasses
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.inputs import framing
@@ -14,6 +15,7 @@ from fuzzfarm.targets.mysql.interface import Features, Flaw, Parts
 from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed, SmallPeak
 from fuzzfarm.targets.toolkit.results import Reading, cause_in
 from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.values import scalars
@@ -31,11 +33,18 @@ PEAK_BYTES: Final = 2 << 20
 """The memory that a reader may use for a stream of modest size."""
 
 
-class Surplus(NamedTuple):
-    """The facts of a reader that returns a value where none is due."""
+@dataclasses.dataclass(frozen=True)
+class AtMost(Owed):
+    """No value after a number of packets."""
 
-    allowed: int
-    """The number of values before that one."""
+    count: int
+
+
+@dataclasses.dataclass(frozen=True)
+class AllPackets(Owed):
+    """Each complete packet, with its payload or with its sequence number."""
+
+    is_about_numbers: bool = False
 
 
 def require(data: bytes, parts: Parts) -> None:
@@ -105,18 +114,20 @@ def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts
         if 0 < parts.features.max_payload_bytes < len(packet.payload):
             raise rules.MAX_PAYLOAD_BYTES.broken(
                 Violation(
-                    "packets: the reader returns a payload beyond max-payload-bytes",
-                    facts=Surplus(index),
+                    "the reader returns a payload beyond max-payload-bytes",
+                    check="packets",
+                    owed=AtMost(index),
                 )
             )
         _require_content(index, packet, value, parts)
     if len(values) > len(owed):
         raise Violation(
-            "packets: the reader returns a packet that has not arrived completely",
+            "the reader returns a packet that has not arrived completely",
             f"the stream has {len(owed)} complete ones",
+            check="packets",
             key=_BOUNDARY,
             actual=values[len(owed)],
-            facts=Surplus(len(owed)),
+            owed=AtMost(len(owed)),
         )
     if not must_accept(packets, rest, parts):
         rules.PACKETS.excuse("may-reject")
@@ -125,16 +136,20 @@ def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts
         depends_on("max-payload-bytes", "joins")
     if reading.rejection is not None:
         raise Violation(
-            "packets: the reader rejects valid packets",
+            "the reader rejects valid packets",
             reading.rejection,
+            check="packets",
             key=f"packets: the reader rejects valid packets: {cause_in(reading.rejection)}",
+            owed=AllPackets(),
         )
     if len(values) < len(owed):
         raise Violation(
-            "packets: the reader loses a complete packet",
+            "the reader loses a complete packet",
+            check="packets",
             key=_BOUNDARY,
             expected=len(owed),
             actual=len(values),
+            owed=AllPackets(),
         )
 
 
@@ -171,20 +186,24 @@ def _require_content(index: int, packet: Packet, value: object, parts: Parts) ->
     )
     if not has_payload:
         raise Violation(
-            "packets: the reader returns a wrong payload",
+            "the reader returns a wrong payload",
             f"packet {index} has {len(packet.payload):,} bytes",
+            check="packets",
             key=_BOUNDARY,
             expected=packet.payload[:200],
             actual=value,
+            owed=AllPackets(),
         )
     if not parts.has_numbers or len(packet.payload) >= MAX_PAYLOAD:
         return
     with rules.SEQUENCE_NUMBERS:
         if packet.number not in found:
             raise Violation(
-                "packets: the reader returns a wrong sequence number",
+                "the reader returns a wrong sequence number",
+                check="packets",
                 expected=packet.number,
                 actual=value,
+                owed=AllPackets(is_about_numbers=True),
             )
 
 
@@ -238,9 +257,10 @@ def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) ->
                 count = len(owed_packets(packets[:index], reading, parts.features))
                 if len(reading.values) > count:
                     raise Violation(
-                        "packets: the reader accepts a wrong sequence number",
+                        "the reader accepts a wrong sequence number",
                         f"packet {index} has the number {packet.number}",
-                        facts=Surplus(count),
+                        check="packets",
+                        owed=AtMost(count),
                     )
         return
 
@@ -254,6 +274,8 @@ def _require_bounded(stream: bytes, rest: bytes, parts: Parts) -> None:
     with rules.BOUNDED_MEMORY:
         if resource.peak(lambda: read([stream])) > PEAK_BYTES:
             raise Violation(
-                "packets: memory not bounded by the bytes received",
+                "memory not bounded by the bytes received",
                 f"a header claims {claimed:,} bytes, of which {len(rest[HEADER_BYTES:])} arrive",
+                check="packets",
+                owed=SmallPeak(PEAK_BYTES),
             )

@@ -84,8 +84,9 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
         if index >= len(got):
             if expected.settled:
                 raise Violation(
-                    f"roundtrip: {command}: a valid reply is rejected with {outcome.error}",
+                    f"a valid reply is rejected with {outcome.error}",
                     f"after {index} of {len(expected.answers)} answers",
+                    check=f"roundtrip: {command}",
                     key=f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
                 )
             return
@@ -97,7 +98,8 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             where = _where(what, options)
             column = _column(wanted, actual, what)
             raise Violation(
-                f"roundtrip: {where}: the client returns {_WRONG.get(what, what)}{column}",
+                f"the client returns {_WRONG.get(what, what)}{column}",
+                check=f"roundtrip: {where}",
                 expected=wanted,
                 actual=actual,
                 key=f"roundtrip: {where}: {what}{column} differ",
@@ -105,13 +107,15 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             )
     if expected.settled and len(got) > len(expected.answers):
         raise Violation(
-            f"roundtrip: {command}: the client returns more results than the server sent",
+            "the client returns more results than the server sent",
             str(got[-1])[:200],
+            check=f"roundtrip: {command}",
             key=f"roundtrip: {command}: an answer to nothing",
         )
     if expected.settled and outcome.error is not None:
         raise Violation(
-            f"roundtrip: {command}: a valid exchange ends with {outcome.error}",
+            f"a valid exchange ends with {outcome.error}",
+            check=f"roundtrip: {command}",
             key=f"roundtrip: {command}: a valid dialog ends with {outcome.error}",
         )
 
@@ -149,7 +153,8 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
     found = reader.feed(sent)
     if not found:
         raise Violation(
-            "roundtrip: the client sends no complete packet, not even its login",
+            "the client sends no complete packet, not even its login",
+            check="roundtrip",
             key="roundtrip: the client sends nothing",
         )
     flags = _require_login(found[0].payload, dialog.options)
@@ -160,11 +165,12 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
             _require_execute(packet.payload, values, attributes=attributes)
         elif packet.payload[:1] == bytes([QUERY]) and attributes and not _counts(packet.payload):
             raise Violation(
-                "roundtrip: a query lacks its attribute count",
+                "a query lacks its attribute count",
+                check="roundtrip",
                 key="roundtrip: query without the number of its attributes",
             )
     if sent and sum(len(packet.payload) + 4 for packet in found) != len(sent):
-        raise Violation("roundtrip: the last packet that the client sends is cut short")
+        raise Violation("the last packet that the client sends is cut short", check="roundtrip")
 
 
 def _counts(query: bytes) -> bool:
@@ -176,7 +182,7 @@ def _require_login(payload: bytes, options: Options) -> int:
     try:
         login = handshake.parse_response(payload)
     except packets.ProtocolError as error:
-        raise Violation(f"roundtrip: login malformed: {error}") from None
+        raise Violation(f"login malformed: {error}", check="roundtrip") from None
     who = user(options)
     plugin = login.plugin or b"mysql_native_password"
     attributes = dict(login.attributes)
@@ -197,7 +203,8 @@ def _require_login(payload: bytes, options: Options) -> int:
     ):
         if wanted != got:
             raise Violation(
-                f"roundtrip: the login has the wrong {what}",
+                f"the login has the wrong {what}",
+                check="roundtrip",
                 expected=wanted,
                 actual=got,
                 key=f"roundtrip: login with another {what}",
@@ -209,11 +216,12 @@ def _require_execute(payload: bytes, values: tuple[object, ...], *, attributes: 
     try:
         got = statements.parse_execute(payload, len(values), attributes=attributes)
     except packets.ProtocolError as error:
-        raise Violation(f"roundtrip: execute malformed: {error}") from None
+        raise Violation(f"execute malformed: {error}", check="roundtrip") from None
     for wanted, found in zip(values, got, strict=True):
         if not answers.same(*_sent(wanted, found)):
             raise Violation(
-                f"roundtrip: a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                f"a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                check="roundtrip",
                 expected=wanted,
                 actual=found,
                 key=f"roundtrip: parameter differs: {answers.kind(wanted)}",

@@ -43,8 +43,9 @@ def check(data: bytes, subject: Implementation) -> None:
             what = _what(whole, pieces)
             aspect = "the bytes sent" if what == "what is sent" else what
             raise Violation(
-                f"split: {aspect} differ when the stream is split ({name})",
+                f"{aspect} differ when the stream is split ({name})",
                 "the outcome without splitting is expected",
+                check="split",
                 expected=_shown(whole),
                 actual=_shown(pieces),
                 key=f"split: {what} differ when cut {name}",

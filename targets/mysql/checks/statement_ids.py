@@ -10,9 +10,15 @@ from fuzzfarm.targets.mysql.interface import Flaw, Parts
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Returns
 
 ID_END: Final = 5
 """The offset after the command byte and the four bytes of the ID."""
+_NO_ID: Final = Returns(
+    (None,),
+    may_reject=True,
+    wording="None or a rejection, because the payload has no whole statement ID",
+)
 
 
 def id_in(payload: bytes) -> int | None:
@@ -20,6 +26,12 @@ def id_in(payload: bytes) -> int | None:
     if len(payload) < ID_END or payload[0] not in AFTER_ID:
         return None
     return int.from_bytes(payload[1:ID_END], "little")
+
+
+def owed_for(payload: bytes) -> Returns:
+    """Return the right outcome for a command."""
+    number = id_in(payload)
+    return _NO_ID if number is None else Returns((number,), wording=f"the statement ID {number}")
 
 
 def require(payload: bytes, parts: Parts) -> None:
@@ -32,8 +44,15 @@ def require(payload: bytes, parts: Parts) -> None:
     if command in WITHOUT_ID and Flaw.OTHER_COMMAND in parts.features.rejects:
         with rules.REJECTS.for_words([Flaw.OTHER_COMMAND]):
             if found is not None:
-                summary = "packets: a statement ID is read from a command that has none"
-                raise Violation(summary, f"in {payload[:12]!r}", actual=found, facts=payload)
+                summary = "a statement ID is read from a command that has none"
+                raise Violation(
+                    summary,
+                    f"in {payload[:12]!r}",
+                    check="packets",
+                    actual=found,
+                    owed=_NO_ID,
+                    facts=payload,
+                )
     if command not in AFTER_ID:
         return
     expected = id_in(payload)
@@ -46,10 +65,12 @@ def require(payload: bytes, parts: Parts) -> None:
     with rules.STATEMENT_ID:
         if found != expected:
             raise Violation(
-                "packets: a statement ID is read incorrectly",
+                "a statement ID is read incorrectly",
                 f"in {payload[:12]!r}",
+                check="packets",
                 expected=expected,
                 actual=found,
                 key="packets: number of a statement",
+                owed=owed_for(payload),
                 facts=payload,
             )

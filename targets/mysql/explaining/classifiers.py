@@ -6,23 +6,30 @@ import dataclasses
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
+from fuzzfarm.targets.kit.reduction import smallest
+from fuzzfarm.targets.kit.spelling import rejecting
 from fuzzfarm.targets.mysql.checks import classify, labels
-from fuzzfarm.targets.mysql.checks.labels import UNKNOWN, Mislabelled, Owed
+from fuzzfarm.targets.mysql.checks.labels import UNKNOWN, RightLabel, Wanted
 from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
 from fuzzfarm.targets.mysql.explaining import known_kinds, statements
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, summary_of
 from fuzzfarm.targets.mysql.inputs import kinds
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import look_up
 from fuzzfarm.targets.mysql.interface import Implementation, Parts
 from fuzzfarm.targets.mysql.subjects.code import Label
 from fuzzfarm.targets.mysql.subjects.shapes import Classifier
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Avoids, Returns, Source, (
+    Answers,
+    Different,
+    Owed,
+    Same,
+)
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 from fuzzfarm.targets.toolkit.scripts import Script, Setting
 
 _EFFECTS: Final = {
@@ -77,7 +84,7 @@ class _Calls:
 
 _SQLPARSE: Final = _Calls(
     "sqlparse.sql.Statement.get_type",
-    Setting(["import sqlparse"]),
+    rejecting(["sqlparse"]).extended(["import sqlparse"]),
     lambda text: f"sqlparse.parse({literal(text)})[0].get_type()",
     '"SELECT"',
 )
@@ -86,10 +93,10 @@ _SQLPARSE: Final = _Calls(
 def assess(failed: FailedCase) -> Assessment:
     """Classify a statement by the catalog. It convinces most in its plain spelling."""
     texts = [failed.data.decode("utf-8", "replace")]
-    if isinstance(failed.facts, Mislabelled):
-        if failed.facts.kind is not None:
+    if isinstance(owed := failed.owed, RightLabel):
+        if owed.kind is not None:
             return Assessment(InputClass.VALID)
-        texts = [failed.facts.text]
+        texts = [owed.text]
     elif failed.subject.takes_commands:
         found = map(statement_in, payloads_of(failed.data))
         texts = [text for text in found if text is not None]
@@ -101,10 +108,11 @@ def assess(failed: FailedCase) -> Assessment:
 
 def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanation:
     """Return the call of the user's classifier."""
-    spelling = Spelling.of(shape.code, failed.calls)
+    writer = CallWriter(shape.code, failed.calls)
+    spelling = writer.spelling
 
     def call(text: str) -> str:
-        return spelling.call(literal(shape.form(text)))
+        return writer.planned(lambda: shape.code(shape.form(text)))
 
     assert isinstance(parts.read_label, Label), "the adapter wraps every label"
     read = parts.read_label.value
@@ -114,33 +122,11 @@ def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanat
     # Instances of a class without `__eq__` are all different.
     has_equality = read == shape.code(shape.form(shape.sample))
     comparable = "{}" if has_equality else "pickle.dumps({})"
-    setting = Setting([*spelling.imports, "import pickle"])
-    calls = _Calls(spelling.function, setting, call, read_source, comparable)
+    calls = _Calls(spelling.function, spelling.setting(), call, read_source, comparable)
     if not isinstance(failed.attempt, str):
         return Explanation(function=spelling.function)
-    if isinstance(failed.facts, Mislabelled) and failed.facts.kind is not None:
-        return _for_kind(failed, (failed.facts.text, failed.facts.kind), calls, parts)
-    return _explained(failed, failed.attempt, calls, lambda text: labels.require(text, parts))
-
-
-def _for_kind(
-    failed: FailedCase, case: tuple[str, Kind], calls: _Calls, parts: Parts
-) -> Explanation:
-    """Explain a statement whose input has stated its kind."""
-
-    def fails(other: tuple[str, Kind]) -> bool:
-        return is_alike(error_of(labels.require, other[0], parts, other[1]), failed.error)
-
-    text, kind = reduced(case, known_kinds.simpler_alike, fails)
-    is_write = kind not in kinds.PLAIN_QUERIES
-    facts = Mislabelled(text, Owed.NO_READ if is_write else Owed.READ, kind)
-    expected, script = _for_label(facts, calls, failed.subject)
-    return Explanation(
-        function=calls.function,
-        summary=summary_of(error_of(labels.require, text, parts, kind) or failed.error),
-        expected=expected,
-        needs=tuple(_needs(text, facts.owed, failed.subject)) if is_write else _OF_QUERIES[kind],
-        script=script,
+    return _explained(
+        failed, failed.attempt, calls, lambda text, kind: labels.require(text, parts, kind)
     )
 
 
@@ -148,97 +134,94 @@ def explain_sqlparse(failed: FailedCase) -> Explanation:
     """Return the call of sqlparse."""
     text = failed.data.decode("utf-8", "replace")
     return _explained(
-        failed, text, _SQLPARSE, lambda other: classify.check(other.encode(), failed.subject)
+        failed, text, _SQLPARSE, lambda other, _: classify.check(other.encode(), failed.subject)
     )
 
 
 def _explained(
-    failed: FailedCase, text: str, calls: _Calls, require: Callable[[str], None]
+    failed: FailedCase, text: str, calls: _Calls, require: Callable[[str, Kind | None], None]
 ) -> Explanation:
     error = failed.error
-
-    def fails(other: str) -> bool:
-        nonlocal error
-        found = error_of(require, other)
-        facts = found.facts if isinstance(found, Violation) else None
-        if isinstance(facts, Mislabelled) and isinstance(failed.facts, Mislabelled):
-            # A plainer spelling falls under another rule, but has the same cause.
-            is_same = (facts.text, facts.owed) == (other, failed.facts.owed)
-        else:
-            is_same = is_alike(found, failed.error)
-        if found and is_same:
-            error = found
-        return is_same
-
-    if isinstance(failed.facts, Mislabelled):
-        text = failed.facts.text
-    if is_repeatable(error):
-        text = statements.shrunk(text, fails)
-    call = calls.call(text)
-    owed = None
-    if isinstance(failed.facts, Mislabelled):
-        owed = failed.facts.owed
-        expected, script = _for_label(Mislabelled(text, owed), calls, failed.subject)
-    elif failed.violation is not None:
-        expected = "a label, as before"
-        script = calls.setting.script([call], [call])
+    case: tuple[str, Kind | None] = (text, None)
+    if isinstance(failed.owed, RightLabel):
+        case = (failed.owed.text, failed.owed.kind)
+    if can_repeat(error):
+        case = smallest(case, _simpler, lambda other: is_same(error_of(require, *other), error))
+        error = error_of(require, *case) or error
+    text, kind = case
+    owed = error.owed if isinstance(error, Violation) else None
+    wanted = None
+    if isinstance(owed, RightLabel):
+        text = owed.text
+        wanted = owed.wanted
+        expected, script = _for_label(owed, calls, failed.subject)
     else:
-        expected = "a label, or a deliberate rejection"
-        script = scripts.raising(calls.setting, call, error, may_reject=True)
+        is_accident = failed.violation is None
+        expected = "a label, or a deliberate rejection" if is_accident else "a label, as before"
+        answers = Answers(error, may_reject=is_accident)
+        script = writing.script(calls.setting, calls.call(text), answers)
     needs: tuple[str, ...] = ()
-    if is_repeatable(error):
-        needs = tuple(_needs(text, owed, failed.subject))
+    if kind is not None and kind in kinds.PLAIN_QUERIES:
+        needs = _OF_QUERIES[kind]
+    elif can_repeat(error):
+        needs = tuple(_needs(text, wanted, failed.subject))
     return Explanation(
         function=calls.function,
-        summary=summary_of(error),
+        summary=error.symptom if isinstance(error, Violation) else "",
         expected=expected,
         needs=needs,
         script=script,
     )
 
 
-def _for_label(facts: Mislabelled, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
+def _simpler(case: tuple[str, Kind | None]) -> Iterator[tuple[str, Kind | None]]:
+    """Yield plainer statements, each with its kind if the input has stated one."""
+    text, kind = case
+    if kind is not None:
+        return known_kinds.simpler_alike((text, kind))
+    return ((other, None) for other in statements.simpler(text))
+
+
+def _for_label(right: RightLabel, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
     """Return the right label in words, and the script."""
-    text, owed, kind = facts
+    text = right.text
     shown = [calls.call(text)]
-    sign = "=="
     other = calls.read
     assert subject.parts is not None, "a classifier is a part"
-    read = repr(subject.parts.read_label)
-    if calls is _SQLPARSE:
-        read = repr("SELECT")
-    if owed is Owed.READ:
-        expected = f"{read}, the label of reads"
-    elif owed is Owed.NO_READ:
-        if kind is None:
-            statement = look_up(text)
-            assert statement is not None, "only the catalog can settle that"
-            kind = statement.kind
-        effect = _EFFECTS.get(kind, f"is of the declared kind {kind}")
-        expected = f"another label than {read}, because the statement {effect}"
-        sign = "!="
-    elif owed is Owed.FIRST_WORD:
-        other = literal(text.split(maxsplit=1)[0].upper())
-        expected = f"{other}, the first word"
-    elif owed is Owed.NOT_UNKNOWN:
-        expected = "two different labels"
-        sign = "!="
-        other = calls.call(UNKNOWN)
-        shown.insert(0, other)
-    else:
-        expected = "the same label for both"
-        other = calls.call(text.upper())
-        shown.insert(0, other)
-    assertion = f"{calls.comparable.format('label')} {sign} {calls.comparable.format(other)}"
-    return expected, scripts.asserting(
-        calls.setting, {"label": shown[-1]}, assertion, may_reject=owed is Owed.NO_READ, shown=shown
-    )
+    read = repr("SELECT" if calls is _SQLPARSE else subject.parts.read_label)
+    match right.wanted:
+        case Wanted.READ:
+            expected = f"{read}, the label of reads"
+        case Wanted.NO_READ:
+            kind = right.kind
+            if kind is None:
+                statement = look_up(text)
+                assert statement is not None, "only the catalog can settle that"
+                kind = statement.kind
+            effect = _EFFECTS.get(kind, f"is of the declared kind {kind}")
+            expected = f"another label than {read}, because the statement {effect}"
+        case Wanted.FIRST_WORD:
+            other = literal(text.split(maxsplit=1)[0].upper())
+            expected = f"{other}, the first word"
+        case Wanted.NOT_UNKNOWN:
+            expected = "two different labels"
+            other = calls.call(UNKNOWN)
+            shown.insert(0, other)
+        case Wanted.AS_UPPER_CASE:
+            expected = "the same label for both"
+            other = calls.call(text.upper())
+            shown.insert(0, other)
+    label = Source(calls.comparable.format(other))
+    owed: Owed = Returns((label,))
+    if right.wanted in (Wanted.NO_READ, Wanted.NOT_UNKNOWN):
+        owed = Avoids(label, may_reject=right.wanted is Wanted.NO_READ)
+    return expected, writing.script(calls.setting, calls.comparable.format(shown[-1]), owed, shown)
 
 
-def _needs(text: str, owed: Owed | None, subject: Implementation) -> Iterator[str]:
+def _needs(text: str, wanted: Wanted | None, subject: Implementation) -> Iterator[str]:
     """Yield the forms that mislead the classifier, or else the kind of statement that does."""
     statement = statements.entry_of(text)
-    if owed is Owed.AS_UPPER_CASE:
+    if wanted is Wanted.AS_UPPER_CASE:
         yield _FORMS[Form.CASE]
     elif statement is None:
         return
@@ -246,9 +229,9 @@ def _needs(text: str, owed: Owed | None, subject: Implementation) -> Iterator[st
         is_commented = not forms.isdisjoint([*kinds.COMMENTS, Form.EXECUTABLE_COMMENTS])
         incidental = {Form.WHITESPACE} if is_commented else set()
         yield from (_FORMS[form] for form in forms - incidental)
-    elif statement.kind not in kinds.WRITING and owed is not Owed.NOT_UNKNOWN:
+    elif statement.kind not in kinds.WRITING and wanted is not Wanted.NOT_UNKNOWN:
         yield f"a statement of the kind {statement.kind}"
-    elif owed is Owed.NO_READ and _reads_unknown(subject):
+    elif wanted is Wanted.NO_READ and _reads_unknown(subject):
         yield "a first word that the classifier does not know"
     else:
         yield f"a statement that begins with {text.split(maxsplit=1)[0]}"

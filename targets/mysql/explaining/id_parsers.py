@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.call_writer import CallWriter
+from fuzzfarm.targets.kit.reduction import shorter, smallest
+from fuzzfarm.targets.kit.value_code import source_of
 from fuzzfarm.targets.mysql.checks import statement_ids
 from fuzzfarm.targets.mysql.checks.parts import payloads_of
 from fuzzfarm.targets.mysql.checks.statement_ids import ID_END, id_in
 from fuzzfarm.targets.mysql.explaining import sources
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, shorter
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID
 from fuzzfarm.targets.mysql.interface import Parts
 from fuzzfarm.targets.mysql.subjects.code import SAMPLE_ID
 from fuzzfarm.targets.mysql.subjects.shapes import IdParser
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
+from fuzzfarm.targets.toolkit.owed import (
+    Answers,
+    Owed,
+    Returns,
+)
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 
 _IDS: Final = {
     1: "",
@@ -30,6 +37,14 @@ _IDS: Final = {
     1 << 31: "an ID of 2**31 or more",
 }
 """The IDs that an example prefers, each with the need that it shows."""
+
+
+class _Writer(CallWriter):
+    """The writer of a call whose payload may be very long."""
+
+    def value(self, value: object) -> str:
+        """Return the expression for a payload."""
+        return sources.of_bytes(value) if isinstance(value, bytes) else super().value(value)
 
 
 def assess(failed: FailedCase) -> Assessment:
@@ -46,35 +61,31 @@ def assess(failed: FailedCase) -> Assessment:
 
 def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
     """Return the call for the simplest payload that fails like the check's."""
-    spelling = Spelling.of(shape.code, failed.calls)
+    writer = _Writer(shape.code, failed.calls)
+    spelling = writer.spelling
     payload = failed.attempt
     if not isinstance(payload, bytes):
         return Explanation(function=spelling.function)
-    if is_repeatable(failed.error):
-        payload = reduced(
+    if can_repeat(failed.error):
+        payload = smallest(
             payload,
             lambda current: _simpler(current, shape.sample[0]),
-            lambda other: is_alike(error_of(statement_ids.require, other, parts), failed.error),
+            lambda other: is_same(error_of(statement_ids.require, other, parts), failed.error),
         )
-    setting = scripts.Setting(spelling.imports)
-    call = spelling.call(sources.of_bytes(payload[shape.start :]))
-    number = id_in(payload)
-    if failed.violation is None and (number is None or not is_repeatable(failed.error)):
+    call = writer.planned(lambda: shape.code(payload[shape.start :]))
+    owed: Owed = statement_ids.owed_for(payload)
+    expected = owed.words
+    if failed.violation is None and (id_in(payload) is None or not can_repeat(failed.error)):
         expected = "a statement ID, or a deliberate rejection"
-        script = scripts.raising(setting, call, failed.error, may_reject=True)
-    else:
-        usual = shape.code(shape.sample[shape.start :])
-        place = sources.place_of(usual, "result", lambda part: part == SAMPLE_ID) or "result"
-        expected = f"the statement ID {number}"
-        assertion = f"{place} == {number}"
-        if number is None:
-            expected = "None or a rejection, because the payload has no whole statement ID"
-            assertion = f"{place} is None"
-            if place != "result":
-                assertion = f"not result or {assertion}"
-        # An exception on an ID that the parser does not support may become a rejection.
-        may_reject = number is None or failed.violation is None
-        script = scripts.asserting(setting, {"result": call}, assertion, may_reject=may_reject)
+        owed = Answers(failed.error, may_reject=True)
+    elif failed.violation is None:  # an ID that the parser does not support may be rejected
+        owed = dataclasses.replace(owed, may_reject=True)
+    calls = {"result": call}
+    if isinstance(owed, Returns):
+        place = source_of(SAMPLE_ID, shape.code(shape.sample[shape.start :]), "result")
+        if place not in ("", "result"):
+            calls["number"] = f"{place} if result else None"
+    script = writing.script(spelling.setting(), calls, owed, [call])
     needs = tuple(filter(None, _needs(payload, shape.sample[0])))
     return Explanation(function=spelling.function, expected=expected, needs=needs, script=script)
 

@@ -3,31 +3,37 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.reader_code import FedCode, StreamCode, Trace
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.library_helpers import definition_of
+from fuzzfarm.targets.kit.reader_code import Trace
 from fuzzfarm.targets.kit.reader_scripts import (
     ReaderScripts,
-    is_repeatable,
 )
+from fuzzfarm.targets.kit.value_code import source_of
+from fuzzfarm.targets.mysql import offline
 from fuzzfarm.targets.mysql.checks import reading, rules
 from fuzzfarm.targets.mysql.explaining import sources, streams
-from fuzzfarm.targets.mysql.explaining.reducing import summary_of
 from fuzzfarm.targets.mysql.explaining.streams import FEW, PLAIN, Failure, Stream
 from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
 from fuzzfarm.targets.mysql.inputs.framing import Packet
 from fuzzfarm.targets.mysql.interface import Parts
 from fuzzfarm.targets.mysql.subjects.shapes import PacketReader
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import (
+    Answers,
+    Holds,
+    SmallPeak,
+)
 from fuzzfarm.targets.toolkit.results import Reading
-from fuzzfarm.targets.toolkit.scripts import Script, Step
+from fuzzfarm.targets.toolkit.same_failure import can_repeat
+from fuzzfarm.targets.toolkit.scripts import Script, Setting
 
 MOST_QUOTED_BYTES: Final = 40
 
@@ -52,13 +58,13 @@ def explain(failed: FailedCase, parts: Parts, shape: PacketReader) -> Explanatio
         return Explanation(function=writer.function)
     failure = Failure(Stream.of(b"".join(chunks), parts.numberings), chunks, failed.error)
     needs: tuple[str, ...] = ()
-    if is_repeatable(failed.error):
+    if can_repeat(failed.error):
         failure = streams.shrunk(failure, parts)
         needs = tuple(_needs(failure))
     expected, script = _Finding(failure, parts, shape, writer).written()
     return Explanation(
         function=writer.function,
-        summary=summary_of(failure.error),
+        summary=failure.error.symptom if isinstance(failure.error, Violation) else "",
         expected=expected,
         needs=needs,
         script=script,
@@ -106,8 +112,10 @@ class _Finding:
         self._packets = failure.stream.packets
         self._data = b"".join(failure.chunks)
         self._rule = None
+        self._owed = None
         if isinstance(failure.error, Violation):
             self._rule = failure.error.rule
+            self._owed = failure.error.owed
         self._is_bulky = len(self._data) > MOST_SEARCHED or len(self._packets) > sources.MOST_LINES
         self._may_reject = self._rule != ACCEPTS_VALID_INPUT.name and not reading.must_accept(
             self._packets, failure.stream.rest, parts
@@ -115,51 +123,41 @@ class _Finding:
 
     def written(self) -> tuple[str, Script]:
         """Return the right outcome in words, and the script."""
-        chunks = self._failure.chunks
         error = self._failure.error
-        if self._rule == rules.BOUNDED_MEMORY.name:
-            call = self._writer.reading([self._data])
-            script = scripts.small_peak(self._writer.setting(), call, reading.PEAK_BYTES)
+        owed = self._owed
+        if isinstance(owed, SmallPeak):
+            script = self._writer.script(self._writer.reading([self._data]), owed)
             return f"little memory, because {_arrival(self._failure.stream.rest)}", script
-        if not is_repeatable(error):
-            return "packets or a rejection", self._raising(len(self._packets) + 1)
-        if isinstance(error, Violation) and isinstance(error.facts, reading.Surplus):
-            return self._withholding(error.facts.allowed)
+        if not can_repeat(error):
+            return "packets or a rejection", self._answering(len(self._packets) + 1)
+        if isinstance(owed, reading.AtMost):
+            return self._withholding(owed.count)
         if self._rule is None:
-            count = Trace.of(self._shape.reader, chunks).count
+            count = Trace.of(self._shape.reader, self._failure.chunks).value_count
             if self._may_reject or count >= len(self._packets):
-                return "packets, or a deliberate rejection", self._raising(count + 1)
+                # The call that fails may be the one that meets the end of the stream.
+                return "packets, or a deliberate rejection", self._answering(count + 1)
         return self._returning()
 
-    def _built(self, count: int) -> tuple[scripts.Setting, str]:
+    def _built(self, count: int) -> tuple[Setting, str]:
         """Return the setting that builds a stream too long to quote, and the call that reads it."""
-        setting = self._writer.setting()
         chunks = self._failure.chunks
-        statements = sources.of_stream("data", self._data)
+        first, *later = sources.of_packets(self._data)
+        statements = [f"data = {first}", *(f"data += {part}" for part in later)]
         arguments = "data"
         size = len(chunks[0])
         if len(chunks) == 2:
             arguments = f"data[:{size}], data[{size}:]"
         elif len(chunks) > 2:
             arguments = f"*(data[at : at + {size}] for at in range(0, len(data), {size}))"
-        definitions = [*setting.definitions, sources.PACKET]
-        setting = dataclasses.replace(setting, statements=statements, definitions=definitions)
+        setting = self._writer.setting().extended((), statements, [definition_of(offline.packet)])
         return setting, self._writer.code.values_from(arguments, count)
 
-    def _raising(self, count: int) -> Script:
-        chunks = self._failure.chunks
-        error = self._failure.error
+    def _answering(self, count: int) -> Script:
+        owed = Answers(self._failure.error, may_reject=True)
         if self._is_bulky:
-            return scripts.raising(*self._built(count), error, may_reject=True)
-        script = self._writer.raising(chunks, error, may_reject=True)
-        if not isinstance(self._writer.code, StreamCode):
-            return script
-        # The call that fails may be the one that meets the end of the stream.
-        call = self._writer.code.values(chunks, count)
-        longer = scripts.raising(self._writer.setting(), call, error, may_reject=True)
-        if script.is_recorded:
-            return longer
-        return dataclasses.replace(script, test=longer.test)
+            return writing.script(*self._built(count), owed)
+        return self._writer.answering(self._failure.chunks, owed, count)
 
     def _withholding(self, allowed: int) -> tuple[str, Script]:
         stream = self._failure.stream
@@ -176,12 +174,9 @@ class _Finding:
                 self._failure.chunks, allowed, may_reject=True
             )
         setting, call = self._built(allowed + 1)
-        assertion = f"not any(values[{allowed}:])"
+        owed = Holds(f"not any(values[{allowed}:])", may_reject=True)
         shown = [f"sum(value is not None for value in {call})"]
-        results = {"values": call}
-        return expected, scripts.asserting(
-            setting, results, assertion, may_reject=True, shown=shown
-        )
+        return expected, writing.script(setting, {"values": call}, owed, shown)
 
     def _returning(self) -> tuple[str, Script]:
         chunks = self._failure.chunks
@@ -189,7 +184,7 @@ class _Finding:
         with contextlib.suppress(Exception):  # that is the failure to explain
             found = self._shape.reader(chunks)
         owed = reading.owed_packets(self._packets, found, self._parts.features)
-        if self._rule == rules.SEQUENCE_NUMBERS.name:
+        if isinstance(self._owed, reading.AllPackets) and self._owed.is_about_numbers:
             place, items = self._numbers(owed)
             expected = f"the sequence number {owed[-1].number} for the last packet"
             view = "number_of"
@@ -206,20 +201,10 @@ class _Finding:
         used = None
         if len(owed) == 1 and not self._failure.stream.rest:
             used = len(self._data)
-        script = self._writer.returning(
-            chunks, items, view=view, used=used, may_reject=self._may_reject
+        # After a wrong length, further calls would only read garbage.
+        return expected, self._writer.returning(
+            chunks, items, view=view, used=used, may_reject=self._may_reject, ends_early=True
         )
-        trace = Trace.of(self._shape.reader, chunks)
-        if (
-            len(chunks) == 1
-            and 0 < len(owed) <= trace.count
-            and not isinstance(self._writer.code, FedCode)
-        ):
-            # After a wrong length, further calls would only read garbage.
-            early = dataclasses.replace(trace, count=len(owed), has_failed=False)
-            steps = self._writer.code.session(chunks, early, len(owed))
-            script = dataclasses.replace(script, session=[*map(Step, steps)])
-        return expected, script
 
     def _returning_bulk(self, owed: list[Packet], place: str, items: list[str]) -> Script:
         """Return the script for a stream that is too long to quote."""
@@ -234,10 +219,10 @@ class _Finding:
             elif len(set(items)) == 1:
                 listed = f"[{items[0]}] * {len(items)}"
         # Without `bool`, pytest would take minutes to print the difference.
-        assertion = f"bool([{place} for value in values] == {listed})"
-        return scripts.asserting(
-            setting, {"values": call}, assertion, may_reject=self._may_reject, shown=[shown]
+        holds = Holds(
+            f"bool([{place} for value in values] == {listed})", may_reject=self._may_reject
         )
+        return writing.script(setting, {"values": call}, holds, [shown])
 
     def _sample_values(self) -> Sequence[object]:
         sample = self._shape.sample
@@ -249,7 +234,7 @@ class _Finding:
         last = self._shape.last
         # A reader may keep the header, or return the command byte on its own.
         for start in (HEADER_BYTES, HEADER_BYTES + 1, 0):
-            if place := sources.place_of(value, "value", _equals(bytes(last)[start:])):
+            if place := source_of(bytes(last)[start:], value, "value"):
                 break
         if not start:
             place = f"{place or 'value'}[{HEADER_BYTES}:]"
@@ -259,14 +244,8 @@ class _Finding:
 
     def _numbers(self, owed: list[Packet]) -> tuple[str, list[str]]:
         """Return the place of the sequence number in `value`, and each packet's number."""
-        place = sources.place_of(
-            self._sample_values()[-1], "value", _equals(self._shape.last.number)
-        )
+        place = source_of(self._shape.last.number, self._sample_values()[-1], "value")
         return place or "value[0]", [str(packet.number) for packet in owed]
-
-
-def _equals(wanted: object) -> Callable[[object], bool]:
-    return lambda part: not isinstance(part, bool) and part == wanted
 
 
 def _arrival(rest: bytes) -> str:

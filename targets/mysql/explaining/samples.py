@@ -5,9 +5,9 @@ from __future__ import annotations
 import ast
 import re
 
-from fuzzfarm.targets.kit import reader_samples
+from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit.reader_samples import SampleWriter
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, EXECUTE, Numbering
 from fuzzfarm.targets.mysql.subjects.code import (
     FIRST,
@@ -19,51 +19,47 @@ from fuzzfarm.targets.mysql.subjects.code import (
     WRITES,
     sample_of,
 )
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
-from fuzzfarm.targets.toolkit.scripts import Script, Setting
+from fuzzfarm.targets.toolkit.owed import Holds
+from fuzzfarm.targets.toolkit.scripts import Script
 
 
 def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
     """Return the plain call of the shape, unless its name leaves the call or the answer open."""
-    spelling = Spelling.of(code, broken.calls)
-    setting = reader_samples.setting_of(spelling)
+    writer = SampleWriter(code, broken.calls)
     if broken.shape in ID_SHAPES:
-        found = _of_id_parser(broken, spelling, setting)
+        found = _of_id_parser(broken, writer)
     elif broken.shape.startswith("classify("):
-        found = _of_classifier(broken, spelling, setting)
+        found = _of_classifier(broken, writer)
     elif broken.trait:
         return None
     else:
-        found = _of_reader(code, broken.shape, spelling)
+        found = _of_reader(code, broken.shape, writer)
     if found is None:
         return None
     expected, script = found
-    return Explanation(function=spelling.function, expected=expected, script=script)
+    return Explanation(function=writer.spelling.function, expected=expected, script=script)
 
 
-def _of_id_parser(
-    broken: BrokenSampleError, spelling: Spelling, setting: Setting
-) -> tuple[str, Script] | None:
+def _of_id_parser(broken: BrokenSampleError, writer: SampleWriter) -> tuple[str, Script] | None:
     last = broken.calls[-1] if broken.calls else None
     payload = bytes([EXECUTE]) + SAMPLE_ID.to_bytes(4, "little") + AFTER_ID[EXECUTE]
-    call = spelling.call(literal(payload[ID_SHAPES.index(broken.shape) :]))
+    call = writer.call(payload[ID_SHAPES.index(broken.shape) :])
     is_number = last is not None and last.ending is Ending.RESULT and type(last.value) is int
     assertion = f"{SAMPLE_ID:#010x} {'== result' if is_number else 'in data_in(result)'}"
-    return f"the statement ID {SAMPLE_ID}", scripts.asserting(setting, {"result": call}, assertion)
+    script = writing.script(writer.setting(), {"result": call}, Holds(assertion))
+    return f"the statement ID {SAMPLE_ID}", script
 
 
-def _of_classifier(
-    broken: BrokenSampleError, spelling: Spelling, setting: Setting
-) -> tuple[str, Script] | None:
+def _of_classifier(broken: BrokenSampleError, writer: SampleWriter) -> tuple[str, Script] | None:
     name, _, label = broken.shape.removesuffix(" for a read").partition(" -> ")
     if name not in STATEMENT_FORMS:
         return None
-    read = spelling.call(literal(STATEMENT_FORMS[name](READS[0])))
-    write = spelling.call(literal(STATEMENT_FORMS[name](WRITES[0])))
+    read = writer.call(STATEMENT_FORMS[name](READS[0]))
+    write = writer.call(STATEMENT_FORMS[name](WRITES[0]))
     try:
         assertion = f"read == {literal(ast.literal_eval(label))} != write"
     except (SyntaxError, ValueError):
@@ -71,15 +67,15 @@ def _of_classifier(
             return None
         _, _, member = label.partition(".")
         assertion = f"read.name == {literal(member)} != write.name"
-    script = scripts.asserting(setting, {"read": read, "write": write}, assertion)
+    script = writing.script(writer.setting(), {"read": read, "write": write}, Holds(assertion))
     return f"{label} for the read, and another label for the write", script
 
 
-def _of_reader(code: Code, shape: str, spelling: Spelling) -> tuple[str, Script] | None:
+def _of_reader(code: Code, shape: str, writer: SampleWriter) -> tuple[str, Script] | None:
     provided = (numbering for numbering in Numbering if numbering in code.contract.provides)
     numbering = next(provided, Numbering.EXCHANGE)
     sample = sample_of(numbering)
-    call = reader_samples.call_of(shape, spelling, sample)
+    call = writer.reading(shape, sample)
     if call is None:
         return None
     owed = [(sample.first, FIRST), (sample.second, SECOND)][: call.messages]

@@ -1,22 +1,16 @@
-"""Writes packets, and the places of data in the user's results, as Python."""
+"""Writes packets as Python."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.value_code import part_sources
 from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.framing import NUMBERS
 from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal
-from fuzzfarm.targets.toolkit.values import parts
 
 MOST_LINES: Final = 8
 """The number of packets beyond which a stream is written on one line."""
-MOST_DEPTH: Final = 4
-PACKET: Final = """\
-def packet(number, payload):
-    return len(payload).to_bytes(3, "little") + bytes([number]) + payload"""
 _LEAST_REPEATS: Final = 64
 _PERIODS: Final = (1, 25)
 """The lengths of the patterns with which payloads are padded."""
@@ -50,8 +44,8 @@ def of_tuple(items: Sequence[str]) -> str:
     return f"({', '.join(items)})"
 
 
-def of_stream(name: str, stream: bytes, special: Mapping[bytes, str] | None = None) -> list[str]:
-    """Return the statements that assign a stream to a name, with `PACKET`.
+def of_packets(stream: bytes, special: Mapping[bytes, str] | None = None) -> list[str]:
+    """Return the expressions for the parts of a stream, which use `offline.packet`.
 
     `special` has the expressions for payloads that are no constants.
     """
@@ -67,23 +61,4 @@ def of_stream(name: str, stream: bytes, special: Mapping[bytes, str] | None = No
         terms = [" + ".join(terms)]
     if rest or not terms:
         terms.append(of_bytes(rest))
-    return [f"{name} {'+=' if index else '='} {term}" for index, term in enumerate(terms)]
-
-
-def place_of(value: object, source: str, is_wanted: Callable[[object], bool]) -> str | None:
-    """Return the expression for the outermost wanted part of the value that `source` gives.
-
-    >>> place_of((0, {"id": 7}), "result", lambda part: part == 7)
-    'result[1]["id"]'
-    """
-    level = [(value, source)]
-    for _ in range(MOST_DEPTH):
-        for part, place in level:
-            if is_wanted(part):
-                return place
-        level = [
-            pair
-            for part, place in level
-            for pair in zip(parts(part), part_sources(part, place), strict=False)
-        ]
-    return None
+    return terms

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql.explaining.reducing import reduced, shorter
+from fuzzfarm.targets.kit.reduction import shorter
 from fuzzfarm.targets.mysql.inputs import catalog
 from fuzzfarm.targets.mysql.inputs.lookup import Statement, Token, look_up, tokens_of
 
@@ -20,11 +20,6 @@ def entry_of(text: str) -> Statement | None:
     if found is None or not _VALID.issuperset(found.plain.split("; ")):
         return None
     return found
-
-
-def shrunk(text: str, fails: Callable[[str], bool]) -> str:
-    """Return a plainer statement that fails. If the given one is valid, so is that one."""
-    return reduced(text, simpler, fails)
 
 
 def simpler(text: str) -> Iterator[str]:

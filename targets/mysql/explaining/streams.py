@@ -7,12 +7,13 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kit.reduction import shorter, smallest
 from fuzzfarm.targets.mysql.checks import reading
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, shorter
 from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
 from fuzzfarm.targets.mysql.inputs.framing import NUMBERS, Numbering, Packet
 from fuzzfarm.targets.mysql.interface import Parts
+from fuzzfarm.targets.toolkit.same_failure import error_of, is_same
 
 PLAIN: Final = b"\x03DO 1"
 FEW: Final = 4
@@ -93,14 +94,14 @@ def shrunk(failure: Failure, parts: Parts) -> Failure:
             return False
         for chunks in _splittings(stream, is_split=len(best.chunks) > 1):
             error = error_of(reading.require_chunks, chunks, parts)
-            if error is not None and is_alike(error, failure.error):
+            if error is not None and is_same(error, failure.error):
                 best = Failure(stream, chunks, error)
                 return True
         return False
 
     if len(failure.chunks) > 1:
         fails(failure.stream)
-    reduced(failure.stream, _simpler, fails, _cost)
+    smallest(failure.stream, _simpler, fails, cost=_cost)
     return best
 
 

@@ -11,10 +11,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.kit.comparing import Comparison
+from fuzzfarm.targets.kit.reduction import shorter
 from fuzzfarm.targets.mysql.checks import reading
 from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
 from fuzzfarm.targets.mysql.explaining import known_kinds
-from fuzzfarm.targets.mysql.explaining.reducing import shorter
 from fuzzfarm.targets.mysql.inputs import commands, examples, framing, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import OPTIONS_BYTES, Dialog
 from fuzzfarm.targets.mysql.interface import Implementation

@@ -341,7 +341,7 @@ def test_the_test_fails_until_the_code_is_fixed(code, declarations, data, needs,
     assert found.function == f"{__name__}.{code.__qualname__}"
     assert " and ".join(found.needs) == needs
     source = findings.source_of(found)
-    assert len(source.splitlines()) <= MOST_LINES
+    assert findings.own_lines(source) <= MOST_LINES
     assert len(source) < 1500
     assert not findings.passes(source, request)
     for fix in fixes:

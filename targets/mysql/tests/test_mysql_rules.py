@@ -12,15 +12,13 @@ from fuzzfarm.targets.mysql.checks import classify, parts, rules
 from fuzzfarm.targets.mysql.inputs import examples
 from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.interface import Trait
-from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
-from fuzzfarm.targets.mysql.reference.packets import PacketReader, parse_stmt_id
 from fuzzfarm.targets.mysql.subjects.code import adapt
 from fuzzfarm.targets.mysql.subjects.code_trials import TRIALS
 from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse
 from fuzzfarm.targets.mysql.tests import test_mysql_own_code as samples
 from fuzzfarm.targets.tests import own_code
-from fuzzfarm.targets.toolkit import contracts, faults, features
+from fuzzfarm.targets.toolkit import contracts, features
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import counts
 
@@ -142,20 +140,11 @@ WRONG = [
     (rules.DISTRUSTS, router, "distrusts=hash-comments"),
     (rules.DISTINGUISHES, router, "distinguishes=insert"),
 ]
-IN_REFERENCE = {
-    "claimed-length": (PacketReader, "bounded-memory"),
-    "short-statement": (parse_stmt_id, ""),
-    "torn-header": (PacketReader, ""),
-    "continuation": (PacketReader, "joins"),
-    "first-word": (classify_mysql_query, ""),
-    "lock-case": (classify_mysql_query, "non-reads=for-update&sees-through=case"),
-}
 
 
-def test_the_cases_cover_all_rules_and_injected_bugs():
+def test_the_cases_cover_all_rules():
     table = own_code.rules_of("mysql")
     assert {rule for rule, _, _ in WRONG} == set(table[: table.index(rules.STATEMENT_TYPES)])
-    assert set(IN_REFERENCE) == {name for name, bug in TARGET.faults.items() if not bug.outside}
 
 
 @pytest.mark.parametrize(("rule", "code", "declarations"), WRONG)
@@ -178,13 +167,6 @@ def test_a_wrong_part_is_found_although_some_cases_are_excused(rule, excuse, cod
     before = counts[rule.key_of(excuse)]
     assert rule.name in {error.rule for error, _ in own_code.errors("mysql", code, executions=50)}
     assert counts[rule.key_of(excuse)] > before
-
-
-@pytest.mark.parametrize("name", IN_REFERENCE)
-def test_an_injected_bug_is_found_in_the_users_code(name):
-    assert own_code.failures("mysql", *IN_REFERENCE[name], executions=0) == {}
-    with faults.planted(name):
-        assert any(own_code.errors("mysql", *IN_REFERENCE[name], executions=0))
 
 
 @pytest.mark.parametrize(

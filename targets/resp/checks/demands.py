@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import dataclasses
 import enum
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.resp.checks import rules
@@ -26,6 +27,7 @@ from fuzzfarm.targets.resp.inputs.flaws import NO_COMMANDS, Flaw
 from fuzzfarm.targets.resp.inputs.samples import INLINE, SAMPLES
 from fuzzfarm.targets.resp.interface import COMMANDS, Features, Style, Trait
 from fuzzfarm.targets.resp.reference.parser import Limits
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import Rule, watches
 
 MODEST: Final = Limits(bulk=4096, array=64, depth=3)
@@ -69,6 +71,19 @@ class FrameDemand(NamedTuple):
     """The kind of input that the frame is, if it must not be returned. Crash keys contain it."""
     needs: tuple[str, ...] = ()
     """The features and traits without which the demand would be lower. A search omits most."""
+
+
+@dataclasses.dataclass(frozen=True)
+class MeetsDemands(Owed):
+    """The demanded reaction to each frame of a stream."""
+
+    frames: Sequence[FrameDemand]
+
+    @classmethod
+    def of(cls, frames: Sequence[FrameDemand]) -> MeetsDemands:
+        """Return the outcome that some frames are owed."""
+        is_required = all(frame.demand in (Demand.RETURN, Demand.WAIT) for frame in frames)
+        return cls(frames, may_reject=not is_required)
 
 
 def frames(data: bytes, features: Features, style: Style) -> list[FrameDemand]:

@@ -29,6 +29,7 @@ def require_frames(
     try:
         _require_frames(expected, outcome, features, style)
     except Violation as violation:
+        violation.owed = violation.owed or demands.MeetsDemands.of(expected)
         forms = {node.form for frame in expected for node in frame.message.nodes}
         # One wrong null has many symptoms, which must all get the same crash ID.
         if style.misreads_null and not forms.isdisjoint(("$-1", "*-1")):

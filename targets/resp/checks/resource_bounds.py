@@ -9,17 +9,19 @@ Costs are counted, not timed. A search that restarts inside C code, such as `byt
 
 from __future__ import annotations
 
+import dataclasses
 import enum
 import itertools
 import math
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import Final
 
 from fuzzfarm.targets.resp.checks.scan import Unit
 from fuzzfarm.targets.resp.interface import Implementation, Sent, run
 from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Owed
 
 PUMPED_BYTES: Final = 8192
 """The stream size up to which the frames of an input are repeated."""
@@ -58,8 +60,9 @@ class Derivation(enum.StrEnum):
     PAYLOAD_IN_CHUNKS = "as payload, in chunks"
 
 
-class Excess(NamedTuple):
-    """The facts of a cost beyond its bound."""
+@dataclasses.dataclass(frozen=True)
+class Excess(Owed):
+    """Costs within their bounds, in place of the use that was measured on a derived stream."""
 
     derivation: Derivation
     use: resource.Use
@@ -93,7 +96,7 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
                     f"{used:,} for {received:,} bytes in {len(chunks)} chunk(s), "
                     f"but the limit is {bound.fixed:,} + {bound.per_byte} per byte",
                     key=f"resources: {cost} not linear in the bytes received, {derivation}",
-                    facts=Excess(derivation, use),
+                    owed=Excess(derivation, use),
                 )
 
 
@@ -111,7 +114,7 @@ def require_small(subject: Implementation, data: bytes) -> None:
             f"{used:,} for {len(data):,} bytes, "
             f"but the limit is {PEAK.fixed:,} + {PEAK.per_byte} per byte",
             key="resources: peak memory not linear in the bytes received, as sent",
-            facts=Excess(Derivation.AS_SENT, resource.Use(0, 0, used)),
+            owed=Excess(Derivation.AS_SENT, resource.Use(0, 0, used)),
         )
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+import dataclasses
+from typing import Final
 
 from fuzzfarm.targets.resp.checks import demands, outcomes, rules, values
 from fuzzfarm.targets.resp.checks.normalizing import view
@@ -14,6 +15,7 @@ from fuzzfarm.targets.resp.inputs.valid_frames import generate
 from fuzzfarm.targets.resp.interface import Implementation, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.owed import Different
 from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.values import flattened
 
@@ -31,10 +33,10 @@ _LOOK_ALIKES: Final = (
 """Frames that hold the same data, and that a parser must still distinguish."""
 
 
-class LookAlikes(NamedTuple):
-    """The facts of two different frames that have given the same value."""
+@dataclasses.dataclass(frozen=True)
+class LookAlikes(Different):
+    """Different values for two frames that hold the same data."""
 
-    description: str
     first: bytes
     second: bytes
 
@@ -123,7 +125,7 @@ def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -
             f"the parser returns the same value for {description}",
             f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
             key=values.NULL if b"-1" in streams[0] else None,
-            facts=LookAlikes(*pair),
+            owed=LookAlikes(*streams, wording=f"different values for {description}"),
         )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.resp.checks import rules
@@ -10,10 +11,19 @@ from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS
 from fuzzfarm.targets.resp.inputs.samples import ONE_ELEMENT, SAMPLES
 from fuzzfarm.targets.resp.interface import Style
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import depends_on
 
 AS: Final = " as "
 _NAMES: Final = {sample.frame: sample.name for sample in SAMPLES.values()}
+
+
+@dataclasses.dataclass(frozen=True)
+class HasClasses(Owed):
+    """The value of a sample in the classes that the feature `returns` declares."""
+
+    sample: Message
+    classes: str
 
 
 def signature(message: Message, value: object, style: Style) -> str:
@@ -60,7 +70,8 @@ def require_declared(message: Message, value: object, words: tuple[str, ...], st
     if name is None:
         return
     for word in words:
-        if word.partition(AS)[0] != name:
+        kind, _, classes = word.partition(AS)
+        if kind != name:
             continue
         depends_on(f"returns:{word}")
         with rules.RETURNS:
@@ -70,4 +81,5 @@ def require_declared(message: Message, value: object, words: tuple[str, ...], st
                     f"{shown(message.data)} gives {shown(value)}",
                     expected=word,
                     actual=actual,
+                    owed=HasClasses(message, classes, wording=f"the {name} as {classes}"),
                 )

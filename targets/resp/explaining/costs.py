@@ -5,17 +5,19 @@ from __future__ import annotations
 import dataclasses
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.resp.checks import resource_bounds, validity
 from fuzzfarm.targets.resp.checks.resource_bounds import PEAK, VOLUME, WORK, Derivation, Excess
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, PAYLOADS
 from fuzzfarm.targets.resp.explaining import needs
-from fuzzfarm.targets.resp.explaining.library_scripts import MOST_BYTES, LibraryScripts
+from fuzzfarm.targets.resp.explaining.libraries import MOST_BYTES, LibraryScripts
 from fuzzfarm.targets.resp.explaining.own_scripts import OwnScripts
 from fuzzfarm.targets.resp.interface import Implementation, Sent
-from fuzzfarm.targets.toolkit import resource, scripts
+from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Linear, SmallPeak
 
 CHUNK_BYTES: Final = 128
 _SIZES_FOR_WORK: Final = (4096, 32768)
@@ -66,10 +68,8 @@ def explain(
     if is_split:
         chunks = f'*re.findall(b"(?s).{{1,{CHUNK_BYTES}}}", {pattern.source})'
         stream_needs.append("many chunks")
-    setting = writer.setting()
-    setting = dataclasses.replace(setting, imports=[*setting.imports, "import re"])
     call = writer.reading(chunks, pattern.frames)
-    script = scripts.linear(setting, call, steps, steps * (large // small))
+    script = writing.script(writer.setting(), call, Linear(steps, steps * (large // small)))
     return dataclasses.replace(found, needs=tuple(stream_needs), script=script)
 
 
@@ -96,7 +96,7 @@ def _for_peak(
         summary="the parser reserves memory for data that has not arrived",
         expected=f"at most {PEAK.at(len(stream)):,} bytes of memory for {len(stream):,} bytes",
         needs=need,
-        script=scripts.small_peak(writer.setting(), call, PEAK.at(len(stream))),
+        script=writing.script(writer.setting(), call, SmallPeak(PEAK.at(len(stream)))),
     )
 
 

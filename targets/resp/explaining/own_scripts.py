@@ -7,15 +7,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.reader_code import StreamCode
-from fuzzfarm.targets.kit.reader_scripts import (
-    ReaderScripts,
-    is_repeatable,
-)
-from fuzzfarm.targets.kit.value_code import part_sources, source_of
-from fuzzfarm.targets.resp.checks import demands, rules, signatures
-from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
+from fuzzfarm.targets.kit.reader_scripts import ReaderScripts
+from fuzzfarm.targets.kit.value_code import class_name, part_sources, source_of
+from fuzzfarm.targets.resp.checks import demands, rules
+from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand, MeetsDemands
 from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, holds, is_text, leaves
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
+from fuzzfarm.targets.resp.checks.signatures import HasClasses
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS, Message, Node
 from fuzzfarm.targets.resp.checks.values import most_scalars
 from fuzzfarm.targets.resp.explaining import value_sources, wording
@@ -24,11 +22,12 @@ from fuzzfarm.targets.resp.explaining.wording import Finding
 from fuzzfarm.targets.resp.inputs.samples import ONE_ELEMENT, SAMPLES
 from fuzzfarm.targets.resp.interface import Implementation
 from fuzzfarm.targets.resp.subjects.code import SAMPLE
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.scripts import Setting
+from fuzzfarm.targets.toolkit.owed import Answers, Different, Holds
+from fuzzfarm.targets.toolkit.same_failure import can_repeat
+from fuzzfarm.targets.toolkit.scripts import Script
 from fuzzfarm.targets.toolkit.values import parts, scalars
 
 MOST_CONDITIONS: Final = 3
@@ -44,7 +43,12 @@ def data_in(value):
         names = [*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ())]
         parts = [getattr(value, name, ()) for name in ("args", *names) if name[-1] != "_"]
     return [item for part in parts for item in data_in(part)]"""
-_IMPORTS: Final = ("import numbers", "import pickle")
+_VALUES_OR_ERROR: Final = """\
+def values_or_error():
+    try:
+        return {call}
+    except {kind} as error:
+        return [error]"""
 
 
 class OwnScripts:
@@ -56,50 +60,41 @@ class OwnScripts:
         self._subject = subject
         self._writer = ReaderScripts(subject.reader, SAMPLE)
         self._writer.definitions.append(_DATA_IN)
-        self._writer.code.imports += _IMPORTS
         self.function = self._writer.function
+        self.setting = self._writer.setting
+        self.buffers = self._writer.buffers
+        self.reading = self._writer.code.values_from
 
-    def setting(self) -> Setting:
-        """Return the imports and the definitions."""
-        return self._writer.setting()
-
-    def reading(self, arguments: str, count: int | str) -> str:
-        """Return an expression that reads chunks, which are given as source code."""
-        return self._writer.code.values_from(arguments, count)
-
-    def buffers(self, chunks: Sequence[bytes]) -> list[bytes]:
-        """Return the argument of each call, if the parser is a function without a state."""
-        return self._writer.buffers(chunks)
-
-    def for_look_alikes(self, pair: LookAlikes) -> Finding:
-        """Return the finding for two frames that give the same value."""
-        first = self._writer.code.values([pair.first], 1)
-        second = self._writer.code.values([pair.second], 1)
-        assertion = "first != second"
-        if not self._subject.style.is_plain:  # the classes may have no `__eq__`
-            assertion = "pickle.dumps(first) != pickle.dumps(second)"
-        shown = [*self._writer.session([pair.first], 1), *self._writer.session([pair.second], 1)]
-        results = {"first": first, "second": second}
-        script = scripts.asserting(self.setting(), results, assertion, shown=shown)
-        return Finding(f"different values for {pair.description}", script)
+    def for_look_alikes(self, pair: LookAlikes) -> Script:
+        """Return the script for two frames that give the same value."""
+        writer = self._writer
+        # The parser's own classes may have no `__eq__`.
+        form = "{}" if self._subject.style.is_plain else "pickle.dumps({})"
+        frames = {"first": pair.first, "second": pair.second}
+        calls = {name: form.format(writer.code.values([data], 1)) for name, data in frames.items()}
+        shown = [*writer.session([pair.first], 1), *writer.session([pair.second], 1)]
+        return writer.script(calls, Different(), shown)
 
     def for_stream(self, chunks: Sequence[bytes], error: BaseException) -> Finding:
         """Return the finding for chunks that cause an error."""
         subject = self._subject
         writer = self._writer
-        frames = demands.frames(b"".join(chunks), subject.features, subject.style)
-        count = _count_of_valid(frames)
         rule = error.broken if isinstance(error, Violation) else None
-        owed = {frame.demand for frame in frames}
-        may_reject = not owed <= {Demand.RETURN, Demand.WAIT} and rule is not ACCEPTS_VALID_INPUT
+        owed = error.owed if isinstance(error, Violation) else None
+        if isinstance(owed, HasClasses):
+            return Finding(owed.words, self._for_classes(chunks, owed))
+        if not isinstance(owed, MeetsDemands):  # an accident states no outcome
+            owed = MeetsDemands.of(
+                demands.frames(b"".join(chunks), subject.features, subject.style)
+            )
+        frames = [*owed.frames]
+        count = _count_of_valid(frames)
+        may_reject = owed.may_reject and rule is not ACCEPTS_VALID_INPUT
         if not isinstance(error, Violation):
             is_cut = count < len(frames) and isinstance(writer.code, StreamCode)
-            if may_reject or is_cut or not is_repeatable(error):
-                is_optional = may_reject or is_cut
-                script = writer.raising(chunks, error, may_reject=is_optional)
+            if may_reject or is_cut or not can_repeat(error):
+                script = writer.answering(chunks, Answers(error, may_reject=may_reject or is_cut))
                 return Finding(wording.no_accident(may_reject=may_reject), script)
-        if rule is rules.RETURNS:
-            return self._for_classes(chunks, frames[0].message)
         if count == len(frames) or (isinstance(error, Violation) and error.facts is not None):
             return self._for_values(chunks, frames[:count], error, may_reject=may_reject)
         last = frames[count]
@@ -160,38 +155,32 @@ class OwnScripts:
             conditions = [*filter(None, map(self._has_data, nodes[:1]))]
         expected = wording.described(messages)
         if nodes[0].form in self._subject.style.raised and conditions and len(messages) == 1:
-            call = self._writer.code.values(chunks, 1)
-            test = ["try:", f"    values = {call}", "except Exception as error:"]
-            test += ["    values = [error]", f"assert {conditions[0]}"]
-            return Finding(expected, self.setting().script(self._writer.session(chunks, 1), test))
+            return Finding(expected, self._for_raised(chunks, nodes[0], Holds(conditions[0])))
         if wrong is not None and not conditions:
             conditions = [*self._has_structure(messages, wrong)]
         most = most_scalars(stream.nodes, self._subject.style)
         has_surplus = most is not None and len(scalars(self._values([stream.data]))) > most
         if has_surplus and wrong is None:
             conditions = [f"len(data_in(values[:{len(messages)}])) <= {most}"]
-        assertion = " and ".join([f"len(values) == {len(messages)}", *conditions])
-        is_first = wrong is not None and len(messages) == 1
-        script = self._writer.asserting(
-            chunks, assertion, len(messages), may_reject=may_reject, is_about_first=is_first
-        )
-        if wrong is None and len(chunks) == 1:
-            script = self._with_next_frame(script, chunks[0], len(messages), conditions, may_reject)
+        count = len(messages)
+        is_first = wrong is not None and count == 1
+        owed = _counted(count, conditions, may_reject=may_reject)
+        script = self._writer.asserting(chunks, owed, count, is_about_first=is_first)
+        if wrong is None and len(chunks) == 1:  # a next frame in the test reveals a wrong end
+            owed = _counted(count + 1, conditions, may_reject=may_reject)
+            longer = self._writer.asserting([chunks[0] + SAMPLE.second], owed, count + 1)
+            script = dataclasses.replace(script, test=longer.test)
         return Finding(expected, script)
 
-    def _with_next_frame(
-        self,
-        script: scripts.Script,
-        stream: bytes,
-        count: int,
-        conditions: list[str],
-        may_reject: bool,
-    ) -> scripts.Script:
-        """Return a script whose test also has a next frame, which reveals a wrong end."""
-        assertion = " and ".join([f"len(values) == {count + 1}", *conditions])
-        chunks = [stream + SAMPLE.second]
-        longer = self._writer.asserting(chunks, assertion, count + 1, may_reject=may_reject)
-        return dataclasses.replace(script, test=longer.test)
+    def _for_raised(self, chunks: Sequence[bytes], node: Node, owed: Holds) -> Script:
+        """Return the script for an error reply, which the parser raises as it does the sample."""
+        writer = self._writer
+        raised = self._subject.read([SAMPLES[node.form].frame]).raised
+        kind = class_name(type(raised), writer.code.imports) if raised is not None else "()"
+        writer.definitions.append(
+            _VALUES_OR_ERROR.format(call=writer.code.values(chunks, 1), kind=kind)
+        )
+        return writer.script({"values": "values_or_error()"}, owed, writer.session(chunks, 1))
 
     def _is_in_place(self, stream: Stream, node: Node) -> str:
         """Return the condition that a scalar is where the parser puts other data of its type."""
@@ -294,16 +283,14 @@ class OwnScripts:
         else:
             assertion = f"{literal(surplus[0])} not in {value}"
         script = self._writer.asserting(
-            chunks, assertion, count + 1, may_reject=True, is_about_first=not count
+            chunks, Holds(assertion, may_reject=True), count + 1, is_about_first=not count
         )
         return Finding("an error, or no data for the negative length", script)
 
-    def _for_classes(self, chunks: Sequence[bytes], frame: Message) -> Finding:
-        """Return the finding for a sample that has other classes than the declared ones."""
-        name = next(sample.name for sample in SAMPLES.values() if sample.frame == frame.data)
-        words = (word.partition(signatures.AS) for word in self._subject.features.returns)
-        declared = next(classes for kind, _, classes in words if kind == name)
-        outer, _, inner = declared.partition(" with ")[0].partition(" of ")
+    def _for_classes(self, chunks: Sequence[bytes], owed: HasClasses) -> Script:
+        """Return the script for a sample that has other classes than the declared ones."""
+        frame = owed.sample
+        outer, _, inner = owed.classes.partition(" with ")[0].partition(" of ")
         node = frame.nodes[0]
         value = self._values(chunks)[0]
         source = "values[0]"
@@ -318,18 +305,17 @@ class OwnScripts:
             "exception": f"isinstance({source}, BaseException)",
             "object": f'type({source}).__module__ != "builtins"',
         }
-        owed = [conditions.get(outer, f"type({source}) is {outer}")]
+        needed = [conditions.get(outer, f"type({source}) is {outer}")]
         if inner in ("bytes", "str", "int", "float", "bool"):
-            owed.append(f"{inner} in map(type, data_in({source}))")
+            needed.append(f"{inner} in map(type, data_in({source}))")
         if node.form == "|":
             prefix = "FIRST"  # the first key of the sample's attribute
         else:
             prefix = node.data.removesuffix(body_of(node))[:-1].decode()
         if prefix:
-            word = "in" if " with " in declared else "not in"
-            owed.append(f"{literal(prefix)} {word} str(data_in({source}))")
-        script = self._writer.asserting(chunks, " and ".join(owed), 1)
-        return Finding(f"the {name} as {declared}", script)
+            word = "in" if " with " in owed.classes else "not in"
+            needed.append(f"{literal(prefix)} {word} str(data_in({source}))")
+        return self._writer.asserting(chunks, Holds(" and ".join(needed)), 1)
 
     def _values(self, chunks: Sequence[bytes]) -> tuple[object, ...]:
         assert self._subject.reader is not None, "only the user's parser has one"
@@ -337,6 +323,10 @@ class OwnScripts:
             return self._subject.reader(chunks).values
         except Exception:  # another bug of the parser must not hide this one
             return ()
+
+
+def _counted(count: int, conditions: Sequence[str], *, may_reject: bool) -> Holds:
+    return Holds(" and ".join([f"len(values) == {count}", *conditions]), may_reject=may_reject)
 
 
 def _count_of_valid(frames: Sequence[FrameDemand]) -> int:

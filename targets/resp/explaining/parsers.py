@@ -4,23 +4,21 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.differential import Disagreement
 from fuzzfarm.targets.resp.checks.resource_bounds import Excess
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
 from fuzzfarm.targets.resp.explaining import classes, costs, judging, needs
 from fuzzfarm.targets.resp.explaining.edits import Stream
-from fuzzfarm.targets.resp.explaining.judging import Failure
-from fuzzfarm.targets.resp.explaining.libraries import library_of
-from fuzzfarm.targets.resp.explaining.library_scripts import LibraryScripts
+from fuzzfarm.targets.resp.explaining.libraries import LibraryScripts, library_of
 from fuzzfarm.targets.resp.explaining.own_scripts import OwnScripts
-from fuzzfarm.targets.resp.explaining.reducing import Reducer
+from fuzzfarm.targets.resp.explaining.reducing import BUDGET, Reducer
 from fuzzfarm.targets.resp.inputs.samples import SIZED
 from fuzzfarm.targets.resp.interface import Implementation, Sent
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Severity
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, is_same
 
 _ON_VALID_FRAMES: Final = (rules.VALUES, rules.WAITS, rules.RETURNS)
 """The rules that a malformed frame later in the stream has no part in breaking."""
@@ -69,16 +67,17 @@ def _class_of_input(failed: FailedCase) -> InputClass:
 def explain(failed: FailedCase) -> Explanation | None:
     """Reduce the stream that has failed, and write it as calls."""
     sent = failed.attempt
-    facts = failed.facts
+    owed = failed.owed
     if not isinstance(sent, Sent) or (writer := _writer(sent)) is None:
         return None
-    if isinstance(facts, Excess):
-        return costs.explain(sent, failed.data, facts, writer)
-    if isinstance(facts, LookAlikes) and isinstance(writer, OwnScripts):
-        expected, script = writer.for_look_alikes(facts)
-        need = needs.NULL if b"-1" in facts.first else needs.NESTING
+    if isinstance(owed, Excess):
+        return costs.explain(sent, failed.data, owed, writer)
+    if isinstance(owed, LookAlikes) and isinstance(writer, OwnScripts):
         return Explanation(
-            function=writer.function, expected=expected, needs=(need,), script=script
+            function=writer.function,
+            expected=owed.words,
+            needs=(needs.NULL if b"-1" in owed.first else needs.NESTING,),
+            script=writer.for_look_alikes(owed),
         )
     reducer = _reducer(sent, failed.error)
     if reducer is None:
@@ -93,18 +92,18 @@ def explain(failed: FailedCase) -> Explanation | None:
         reducer.reduce()
         found = needs.needs_of(reducer)
         # A function without a state has gone wrong in one call, and other parsers in one chunk.
-        shorter = [[buffer] for buffer in writer.buffers(reducer.chunks)] or [reducer.chunks[:-1]]
-        if len(reducer.chunks) > 1:
-            for candidate in shorter:
-                if reducer.take(candidate):
-                    break
         chunks = reducer.chunks
-        error = reducer.failure.error
+        if len(chunks) > 1:
+            shorter = [(buffer,) for buffer in writer.buffers(chunks)]
+            reducer.search.budget = BUDGET
+            reducer.search.accepts_any(shorter or [chunks[:-1]])
+        chunks = reducer.chunks
+        error = reducer.error
         writer = _writer(Sent(sent.subject, chunks)) or writer
     expected, script = writer.for_stream(chunks, error)
     summary = ""
     if reducer and isinstance(error, Violation):  # reducing may have changed the symptom
-        summary = error.summary
+        summary = str(error.symptom)
     return Explanation(
         function=writer.function,
         summary=summary,
@@ -127,19 +126,20 @@ def _writer(sent: Sent) -> OwnScripts | LibraryScripts | None:
 
 def _reducer(sent: Sent, error: BaseException) -> Reducer | None:
     """Return a reducer for the chunks, unless their failure cannot be judged again."""
-    if not is_repeatable(error):
-        return None
-    original = Failure.of(error, sent.subject)
-    if original.kind in _WITH_FIXED_INPUT:
+    subject = sent.subject
+    violation = error if isinstance(error, Violation) else None
+    if not can_repeat(error) or (violation and violation.broken in _WITH_FIXED_INPUT):
         return None
     stream = b"".join(sent.chunks)
-    facts = getattr(error, "facts", None)
     # If splitting makes a difference, either of the two outcomes may be the wrong one.
     candidates = [sent.chunks, [stream]]
-    if isinstance(facts, Disagreement):  # an earlier frame may have a flaw that both overlook
-        candidates.insert(0, [stream[facts.place.start :]])
+    if violation and isinstance(violation.facts, Disagreement):
+        # An earlier frame may have a flaw that both parsers overlook.
+        candidates.insert(0, [stream[violation.facts.place.start :]])
     for chunks in candidates:
-        failure = judging.failure_of(sent.subject, chunks)
-        if failure is not None and failure.kind == original.kind:
-            return Reducer(sent.subject, chunks, failure)
+        found = judging.failure_of(subject, chunks)
+        # The check of a library compares it with another parser, and has other crash keys.
+        is_related = subject.is_exact and judging.is_in_family(found, error, subject)
+        if found is not None and (is_related or is_same(found, error)):
+            return Reducer(subject, chunks, found)
     return None

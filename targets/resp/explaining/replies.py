@@ -2,47 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Final
-
-from fuzzfarm.targets.resp.explaining.libraries import parser_class
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.library_helpers import with_helpers
+from fuzzfarm.targets.resp import offline
+from fuzzfarm.targets.resp.explaining.libraries import REDIS_PY, parser_class
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.resp.subjects.redis_py.replies import Asked, Case, Difference, Loss
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.outcomes import of_value
+from fuzzfarm.targets.toolkit.owed import Answers, Holds, Rejects
 from fuzzfarm.targets.toolkit.scripts import Script, Setting
 from fuzzfarm.targets.toolkit.values import flattened
-
-_BLOCKING: Final = """\
-def client_for(replies, **options):
-    pool, data = redis.ConnectionPool(**options), io.BytesIO(replies)
-    connection = pool.make_connection()
-    connection._connect = Mock(side_effect=OSError)  # there is no server
-    connection._sock = Mock(recv=data.read, recv_into=data.readinto)
-    connection._parser.on_connect(connection)
-    pool.get_connection, pool.release = Mock(return_value=connection), Mock()
-    return redis.Redis(connection_pool=pool)"""
-_ASYNC: Final = """\
-async def ask(call, replies, **options):
-    pool = redis.asyncio.ConnectionPool(**options)
-    connection = pool.make_connection()
-    connection._connect = AsyncMock(side_effect=OSError)  # there is no server
-    connection._reader, connection._writer = asyncio.StreamReader(), Mock(drain=AsyncMock())
-    connection._reader.feed_data(replies)
-    connection._parser.on_connect(connection)
-    connection.disconnect = AsyncMock()
-    pool.get_connection, pool.release = AsyncMock(return_value=connection), AsyncMock()
-    value = await call(redis.asyncio.Redis(connection_pool=pool))
-    connection._writer = None
-    return value"""
-_IMPORTS: Final = (
-    *(f"import {module}" for module in ("asyncio", "io", "redis")),
-    "from unittest.mock import AsyncMock",
-    "from unittest.mock import Mock",
-    "from redis._parsers.commands import CommandsParser",
-)
 
 
 def assess(failed: FailedCase) -> Assessment:
@@ -74,12 +46,9 @@ def explain(failed: FailedCase) -> Explanation | None:
     function = f"redis.Redis.{exchange.method}"
     if exchange.read is not None:
         function = f"redis._parsers.commands.CommandsParser.{exchange.read_as.split('.')[1]}"
-    summary = ""
-    if failed.violation:
-        _, _, summary = failed.violation.summary.rpartition(": ")  # `needs` has the command
     return Explanation(
         function=function.partition("(")[0],
-        summary=summary,
+        summary=failed.violation.symptom if failed.violation else "",
         expected=expected,
         needs=tuple(needs),
         script=script if writer.is_faithful else None,
@@ -113,12 +82,13 @@ class _Writer:
     def __init__(self, clients: Clients, case: Case) -> None:
         self._clients = clients
         self._case = case
-        self._imports = [*_IMPORTS]
+        self._imports = ["from redis._parsers.commands import CommandsParser"]
         self.is_faithful = True
         """Whether the calls so far are those that the check has made."""
 
     def _setting(self) -> Setting:
-        return Setting(self._imports, (), (_BLOCKING, _ASYNC))
+        setting = with_helpers(REDIS_PY.extended(self._imports), offline.client_for)
+        return with_helpers(setting, offline.ask)
 
     def _parser_class(self, way: Way) -> type:
         if way.hiredis:
@@ -134,8 +104,6 @@ class _Writer:
         way = asked.way
         parser = self._parser_class(way)
         self._imports.append(f"from {parser.__module__} import {parser.__name__}")
-        if way.asynchronous:
-            self._imports.append("import redis.asyncio")
         data = b"".join(replies.encoded(self._clients, self._case, way, asked.pushes))
         arguments = ", ".join([literal(data), *way.options, f"parser_class={parser.__name__}"])
         call = str(replies.call_text(self._case.exchange))
@@ -153,14 +121,13 @@ class _Writer:
         """Return the outcome and the script for an exception, or for a missing or wrong one."""
         call = self._call(asked)
         if not self._case.error:
-            return "the value of the reply", self._setting().script([call], [call])
-        expected = "a RedisError"
-        test = ["with pytest.raises(redis.RedisError):", f"    {call}"]
-        if self._case.error.startswith(("MOVED", "ASK")):
-            expected += " with the slot 3999 and the port 6381"
-            test = ["try:", f"    {call}", "except redis.exceptions.AskError as error:"]
-            test += ["    assert (error.slot_id, error.port) == (3999, 6381)"]
-            test += ["else:", '    pytest.fail("the client raises no error")']
+            return "the value of the reply", writing.script(self._setting(), call, Answers())
+        if not self._case.error.startswith(("MOVED", "ASK")):
+            return "a RedisError", writing.script(self._setting(), call, Rejects())
+        test = ["try:", f"    {call}", "except redis.exceptions.AskError as error:"]
+        test += ["    assert (error.slot_id, error.port) == (3999, 6381)"]
+        test += ["else:", '    pytest.fail("the client raises no error")']
+        expected = "a RedisError with the slot 3999 and the port 6381"
         return expected, self._setting().script([call], test)
 
     def for_loss(self, loss: Loss) -> tuple[str, Script]:
@@ -182,7 +149,7 @@ class _Writer:
             expected = f"{exchange.size} entries"
             assertion = f"len(value) == {exchange.size}"
         results = {"value": self._call(Asked(self._case, loss.read.way))}
-        return expected, scripts.asserting(self._setting(), results, assertion)
+        return expected, writing.script(self._setting(), results, Holds(assertion))
 
     def for_difference(self, difference: Difference) -> tuple[str, Script]:
         """Return the outcome and the script for two clients that disagree."""
@@ -201,4 +168,4 @@ class _Writer:
         assertion = f"value == {other}"
         if left.value == right.value:  # only the types differ, as between 1 and 1.0
             assertion = f"repr(value) == repr({other})"
-        return expected, scripts.asserting(self._setting(), results, assertion)
+        return expected, writing.script(self._setting(), results, Holds(assertion))

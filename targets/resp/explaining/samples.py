@@ -5,9 +5,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.kit import reader_samples
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.kit.spelling import Spelling
+from fuzzfarm.targets.kit.reader_samples import SampleCall, SampleWriter
 from fuzzfarm.targets.resp.subjects.code import SAMPLE
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Explanation
@@ -19,25 +18,23 @@ _COMMANDS: Final = ("GET key", "PING")
 
 def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
     """Return the call for two plain commands, unless the shape's name leaves it open."""
-    spelling = Spelling.of(code, broken.calls)
-    call = reader_samples.call_of(broken.shape, spelling, SAMPLE)
+    writer = SampleWriter(code, broken.calls)
+    call = writer.reading(broken.shape, SAMPLE)
     if call is None:
         return None
-    explanation = _of_call(spelling, call)
-    if call.messages > 1:
-        return explanation
+    explanation = _of_call(writer, call)
     # A wrong bound may show only if nothing follows the command.
-    alone = reader_samples.call_of(broken.shape, spelling, dataclasses.replace(SAMPLE, second=b""))
-    if alone is None:
+    alone = writer.reading(broken.shape, dataclasses.replace(SAMPLE, second=b""))
+    if call.messages > 1 or alone is None:
         return explanation
-    return dataclasses.replace(explanation, alternative=_of_call(spelling, alone))
+    return dataclasses.replace(explanation, alternative=_of_call(writer, alone))
 
 
-def _of_call(spelling: Spelling, call: reader_samples.SampleCall) -> Explanation:
+def _of_call(writer: SampleWriter, call: SampleCall) -> Explanation:
     commands = _COMMANDS[: call.messages]
     words = tuple(" ".join(commands).upper().split())
     script = call.script([f"all(word in str(found).upper() for word in {literal(words)})"])
     expected = " and ".join(f"the command {command}" for command in commands)
     if call.progress:
         expected += ", with the right count or rest"
-    return Explanation(function=spelling.function, expected=expected, script=script)
+    return Explanation(function=writer.spelling.function, expected=expected, script=script)

@@ -5,23 +5,17 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.library_helpers import with_helpers
+from fuzzfarm.targets.resp import offline
 from fuzzfarm.targets.resp.checks.serve import MAX_SENT, Request, Situation, Wanted
 from fuzzfarm.targets.resp.explaining import classes
 from fuzzfarm.targets.resp.subjects.fakeredis import tcp_module
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed
 from fuzzfarm.targets.toolkit.scripts import Setting
 
-_REPLIES_TO: Final = """\
-def replies_to(request):
-    client, connection = socket.socketpair()
-    with client, TcpFakeServer(("127.0.0.1", 0), bind_and_activate=False) as server:
-        client.sendall(request)
-        client.shutdown(socket.SHUT_WR)
-        with connection:
-            TCPFakeRequestHandler(connection, ("client", 1), server)
-        return client.recv(1 << 20)"""
 _NEEDS: Final = {
     Situation.UNKNOWN_COMMAND: ("a line end in the name of a command",),
     Situation.AFTER_ERROR: ("a command after an error reply",),
@@ -40,30 +34,25 @@ def explain(failed: FailedCase) -> Explanation | None:
     request = failed.attempt
     if not isinstance(request, Request) or failed.subject.name != "fakeredis":
         return None
-    module = tcp_module().__name__
-    names = ("TcpFakeServer", "TCPFakeRequestHandler")
-    imports = ("import re", "import socket", *(f"from {module} import {name}" for name in names))
-    setting = Setting(imports, (), [_REPLIES_TO])
+    setting = with_helpers(Setting(()), offline.replies_to)
     call = f"replies_to({literal(request.data)})"
     expected = "well-formed replies"
-    if failed.violation is None:
-        script = scripts.raising(setting, call, failed.error, may_reject=False)
-    else:
+    owed: Owed = Answers(failed.error)
+    if failed.violation is not None:
         # Arbitrary bytes cause error replies, whose text must stay on its line.
         pattern = rb"(?:[^\r\n]+\r\n)*"
         if request.commands is not None:
             expected = ", ".join(_named(wanted) for _, wanted in request.commands)
             pattern = b"".join(_pattern(wanted) for _, wanted in request.commands)
-        assertion = f"re.fullmatch({literal(pattern)}, replies)"
-        script = scripts.asserting(setting, {"replies": call}, assertion)
+        owed = Holds(f"re.fullmatch({literal(pattern)}, replies)")
     needs: tuple[str, ...] = ()
     if isinstance(failed.facts, Situation):
         needs = _NEEDS.get(failed.facts, ())
     return Explanation(
-        function=f"{module}.TCPFakeRequestHandler",
+        function=f"{tcp_module().__name__}.TCPFakeRequestHandler",
         expected=expected,
         needs=needs,
-        script=script,
+        script=writing.script(setting, {"replies": call}, owed),
     )
 
 

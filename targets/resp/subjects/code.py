@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import difflib
 import tracemalloc
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -105,14 +106,23 @@ def _fits(values: Sequence[object]) -> bool:
     # A function that only cuts the stream into frames leaves their headers in the text.
     if any(b"$" in text for text in first) and first.isdisjoint(_WORDS[0]):
         return False
-    is_separate = not _resembles(first, _WORDS[1])
-    return is_separate and _resembles(first, _WORDS[0]) and _resembles(second, _WORDS[1])
+    # Texts that are in both values are the parser's own tags, or show that it mixes the commands.
+    return _is_of(first - second, *_WORDS) and _is_of(second - first, *reversed(_WORDS))
 
 
-def _resembles(texts: set[bytes], words: set[bytes]) -> bool:
-    """Return whether a text begins like a word, even if a parser is off by one byte."""
-    pieces = tuple(piece for word in words for piece in (word, word[1:], word[:-1]))
-    return any(part.startswith(pieces) for text in texts for part in text.split())
+def _is_of(texts: set[bytes], words: set[bytes], other_words: set[bytes]) -> bool:
+    """Return whether some texts have most of a word of one command, and less of the other's."""
+    return _share(texts, words) > max(0.5, _share(texts, other_words))
+
+
+def _share(texts: set[bytes], words: set[bytes]) -> float:
+    """Return the largest fraction of one of the words that one of the texts contains."""
+    shares = (
+        difflib.SequenceMatcher(None, word, text).find_longest_match().size / len(word)
+        for word in words
+        for text in texts
+    )
+    return max(shares, default=0)
 
 
 def _split(data: bytes) -> list[bytes]:

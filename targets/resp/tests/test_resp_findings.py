@@ -56,7 +56,7 @@ def finding(code, data, declarations="", check="parse"):
 
 def require_good_test(found, request):
     source = findings.source_of(found)
-    assert len(source.splitlines()) <= 30
+    assert findings.own_lines(source) <= 30
     assert not findings.passes(source, request)
     own_parsers.BUGS.clear()
     own_resp3.CHANGES.clear()
@@ -179,7 +179,7 @@ def test_surplus_data_in_a_value_without_a_literal_is_counted(request):
     ("declarations", "data", "body"),
     [
         ("returns=integer as float", b":4711\r\n", "assert type(values[0]) is float"),
-        ("max-elements=5", b"*6\r\n", "with pytest.raises(Exception):"),
+        ("max-elements=5", b"*6\r\n", 'pytest.fail("there is no rejection")'),
     ],
 )
 def test_a_declaration_becomes_an_assertion(declarations, data, body):
@@ -210,7 +210,7 @@ def test_quadratic_work_is_a_comparison_of_two_sizes(monkeypatch):
 
     assert found.needs == ("many chunks", "many elements")
     assert found.test.body.endswith("assert seconds(8192) < 16 * seconds(1024) + 0.01")
-    assert len(findings.source_of(found).splitlines()) <= 30
+    assert findings.own_lines(findings.source_of(found)) <= 30
 
 
 @pytest.mark.parametrize("error", [Hang(), MemoryError()], ids=repr)

@@ -12,7 +12,7 @@ from fuzzfarm.targets.resp.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients
 from fuzzfarm.targets.resp.tests import own_resp3
-from fuzzfarm.targets.tests import findings
+from fuzzfarm.targets.tests import findings, library_sessions
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.explanations import FailedCase, InputClass
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -35,6 +35,8 @@ def finding(selection, data):
     check, subject = load(TARGET.checks[name].check), load(TARGET.subjects[subject_name].adapter)()
     found = findings.demonstrated("resp", name, data, subject, lambda: check(data, subject), [])
     assert found.test is None or len(findings.source_of(found).splitlines()) <= 31
+    if found.session:
+        library_sessions.require_short_start(found)
     return found
 
 
@@ -179,10 +181,12 @@ def test_each_client_mode_has_calls_that_give_its_value(way, is_convincing, monk
         replies.check(data, clients)
     failed = FailedCase("replies", data, clients, raised.value)
     script = EXPLAINER.explain(failed).script
-    test = types.SimpleNamespace(test=findings.stages.sources.test_of(script))
+    sources = findings.stages.sources
+    test = types.SimpleNamespace(test=sources.test_of(script), session=sources.session_of(script))
 
     assert EXPLAINER.assess(failed).is_convincing == is_convincing
     assert len(findings.source_of(test).splitlines()) <= 30
+    library_sessions.require_short_start(test)
     assert findings.passes(findings.source_of(test), request), "the real client has no such bug"
 
 

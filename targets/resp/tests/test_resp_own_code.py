@@ -4,6 +4,7 @@ import pytest
 
 from fuzzfarm.targets.resp.checks.parse import check
 from fuzzfarm.targets.resp.reference import parser
+from fuzzfarm.targets.resp.subjects.code import SAMPLE
 from fuzzfarm.targets.resp.tests import own_parsers as own
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
@@ -97,6 +98,21 @@ def test_a_declaration_switches_a_demand_on(bug, declaration, stream, message, m
 def test_a_wrong_null_is_one_crash_in_all_checks(monkeypatch):
     monkeypatch.setattr(own, "BUGS", {"empty-for-null"})
     assert list(failures("resp", own.Fed, executions=100)) == ["the parser misreads a null"]
+
+
+@pytest.mark.parametrize(
+    ("values", "fits"),
+    [
+        ([[b"GET", b"key"], [b"PING"]], True),
+        ([["string", "ET", "ey"], ["string", "ING"]], True),
+        ([[b"\nGE", b"\nke"], [b"\nPIN"]], True),
+        ([[b"PING"], [b"GET", b"key"]], False),
+        ([[b"GET", b"key", b"PING"], [b"PING"]], False),
+        ([["array", "G"], ["array", "P"]], False),
+    ],
+)
+def test_a_sample_fits_if_each_value_has_most_of_its_own_command(values, fits):
+    assert SAMPLE.fits(values) == fits
 
 
 @pytest.mark.integration

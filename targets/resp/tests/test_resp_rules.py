@@ -1,21 +1,18 @@
 """Each rule catches a wrong parser, whatever its classes, and no correct one."""
 
-import contextlib
 import dataclasses
 
 import pytest
 
-from fuzzfarm.targets.resp import TARGET
 from fuzzfarm.targets.resp.checks import chunks, differential, parse, roundtrip, rules
 from fuzzfarm.targets.resp.inputs.examples import examples
 from fuzzfarm.targets.resp.inputs.samples import SAMPLES
 from fuzzfarm.targets.resp.interface import Implementation, incremental
-from fuzzfarm.targets.resp.reference import faulty_parsers
 from fuzzfarm.targets.resp.subjects.code_trials import TRIALS
 from fuzzfarm.targets.resp.subjects.reference import reference
 from fuzzfarm.targets.resp.tests import faulty_resp, own_parsers, own_resp3
 from fuzzfarm.targets.tests import own_code
-from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 pytestmark = pytest.mark.integration
@@ -164,23 +161,3 @@ def test_the_trial_of_each_word_has_enough_inputs():
 
 def test_the_examples_pass_on_the_reference():
     run_examples(reference())
-
-
-def reference_parser():
-    return faulty_parsers.decoder()()
-
-
-@pytest.mark.parametrize(
-    "name", ["", *(name for name, fault in TARGET.faults.items() if not fault.outside)]
-)
-def test_an_injected_bug_is_found_in_a_users_parser(name, monkeypatch):
-    declarations = "linear&rejects=overflow&max-depth=32&max-elements=1048576"
-    modules = ["fuzzfarm.targets.resp.reference", "fuzzfarm.targets.resp.inputs.frames"]
-    failing = pytest.raises((Violation, UnicodeDecodeError)) if name else contextlib.nullcontext()
-    with faults.planted(name):
-        subject = own_code.jobs("resp", reference_parser, declarations, modules)[1]
-        with failing:
-            run_examples(subject)
-            monkeypatch.setattr(resource, "every", 1)
-            for data in (b"*1000000\r\n", b"+\r\n"):
-                parse.check(data, subject)

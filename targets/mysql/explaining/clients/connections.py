@@ -2,24 +2,23 @@
 
 from __future__ import annotations
 
-import inspect
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kit.library_helpers import with_helpers
+from fuzzfarm.targets.mysql import offline
 from fuzzfarm.targets.mysql.explaining import sources
+from fuzzfarm.targets.mysql.subjects.clients import known
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Setting, indented
 from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 CONNECT: Final = "connection.connect(sock)"
-IMPORTS: Final = (
-    "import contextlib",
-    "import datetime",
-    "import io",
-    "import time",
-    "from decimal import Decimal",
-    "from unittest import mock",
-    "import pymysql",
+OWN_ERRORS: Final = "pymysql.MySQLError"
+MOST_WIDTH: Final = 80
+_SETTING: Final = Setting(
+    ["import pymysql", "from decimal import Decimal"],
+    rejecting=f"contextlib.suppress({OWN_ERRORS})",
 )
 
 
@@ -51,36 +50,39 @@ class Recorder:
 def before_login(
     replies: bytes, options: Mapping[str, object], special: Mapping[bytes, str] | None = None
 ) -> Setting:
-    """Return the setting for `CONNECT`, in which `sent` collects the client's bytes."""
+    """Return the setting for `CONNECT`, in which `sock.sent` collects the client's bytes."""
+    given = {"user": "root", **options, "ssl_disabled": True, "autocommit": None}
     statements = [
-        *sources.of_stream("replies", replies, special),
-        "sent = bytearray()",
-        "sock = mock.Mock(sendall=sent.extend, makefile=lambda _: io.BytesIO(replies))",
-        _creation({"user": "root", **options, "ssl_disabled": True, "autocommit": None}),
+        f"sock = {_call('socket_with', sources.of_packets(replies, special))}",
+        f"connection = pymysql.Connection({', '.join(_keywords(given))}, defer_connect=True)",
     ]
-    return Setting(IMPORTS, statements, [sources.PACKET])
+    return with_helpers(_SETTING.extended((), statements), offline.packet, offline.socket_with)
 
 
-def after_login(replies: list[str], options: Mapping[str, object]) -> Setting:
-    """Return the setting of a connection that skips the login. `replies` assigns that name."""
-    statements = [
-        *replies,
-        _creation(options),
-        "connection._sock, connection._rfile = mock.Mock(), io.BytesIO(replies)",
-        "connection._current_timeout = None",
-    ]
-    return Setting(IMPORTS, statements, [sources.PACKET])
+def after_login(replies: bytes, options: Mapping[str, object]) -> Setting:
+    """Return the setting of a connection that skips the login."""
+    creation = _call("logged_in", [*sources.of_packets(replies), *_keywords(options)])
+    setting = _SETTING.extended((), [f"connection = {creation}"])
+    return with_helpers(setting, offline.logged_in, offline.packet)
 
 
-def _creation(options: Mapping[str, object]) -> str:
+def with_cursor(arguments: Sequence[str]) -> Setting:
+    """Return the setting of a cursor whose statements matter, from arguments for `logged_in`."""
+    setting = _SETTING.extended((), [f"cursor = logged_in({', '.join(arguments)}).cursor()"])
+    return with_helpers(setting, offline.logged_in, offline.sent_by)
+
+
+def _keywords(options: Mapping[str, object]) -> list[str]:
     from pymysql.connections import Connection
 
-    names = inspect.signature(Connection.__init__).parameters
-    given = {**options, "defer_connect": True}
-    arguments = (f"{name}={literal(value)}" for name, value in given.items() if name in names)
-    return f"connection = pymysql.Connection({', '.join(arguments)})"
+    return [
+        f"{name}={literal(value)}"
+        for name, value in known(Connection.__init__, {**options}).items()
+    ]
 
 
-def suppressing(errors: str, *statements: str) -> str:
-    """Return one statement that runs others until they raise one of some errors."""
-    return "\n".join([f"with contextlib.suppress({errors}):", *indented(statements)])
+def _call(function: str, arguments: Sequence[str]) -> str:
+    """Return a call, with a line for each argument if it is long."""
+    if sum(map(len, arguments)) <= MOST_WIDTH:
+        return f"{function}({', '.join(arguments)})"
+    return "\n".join([f"{function}(", *indented([f"{each}," for each in arguments]), ")"])

@@ -3,30 +3,34 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.mysql.checks import rules, scan
 from fuzzfarm.targets.mysql.checks.answers import ANYTHING, MALFORMED
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
 from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
 from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.explaining.clients import connections
-from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, Recorder, suppressing
+from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, OWN_ERRORS, Recorder
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.inputs.framing import PING, QUERY, Packet
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.mysql.subjects.clients import known
 from fuzzfarm.targets.mysql.subjects.pymysql import connection_options
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.scripts import Script, Setting, indented
+from fuzzfarm.targets.toolkit.owed import (
+    Answers,
+    Returns,
+    SmallPeak,
+    Source,
+)
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of
+from fuzzfarm.targets.toolkit.scripts import Script, Setting, block
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
-_OWN_ERRORS: Final = "pymysql.MySQLError"
 _CURSORS: Final = {"stream": "SSCursor", "early": "SSCursor", "dictionary": "DictCursor"}
 _PARTS: Final = {
     "names": ("names", "tuple(column[0] for column in cursor.description)"),
@@ -55,26 +59,25 @@ def written(
         violation is not None and violation.rule in (rules.COMMANDS.name, "")
     ):
         return "", None
-    setting, turns = _prepared(dialog, reconnects=is_repeatable(error))
+    setting, turns = _prepared(dialog, reconnects=can_repeat(error))
     if violation is not None and isinstance(violation.facts, WrongAnswer):
         return _for_answer(setting, turns, violation.facts, dialog.options)
-    calls = [*_tolerating_errors(turns)]
-    if violation is not None and isinstance(violation.facts, int):
-        script = scripts.small_peak(setting, "\n".join(calls), violation.facts)
-        return f"at most {violation.facts:,} bytes of memory", script
-    if not is_repeatable(error):
-        return "an answer or an error", scripts.raising(
-            setting, "\n".join(calls), error, may_reject=True
-        )
+    calls = [*_tolerating_errors(setting, turns)]
+    joined = "\n".join(calls)
+    if violation is not None and isinstance(owed := violation.owed, SmallPeak):
+        return f"at most {owed.most_bytes:,} bytes of memory", writing.script(setting, joined, owed)
+    if not can_repeat(error):
+        answers = Answers(error, may_reject=True)
+        return "an answer or an error", writing.script(setting, joined, answers)
     calls = _until_error(setting, calls)
     expected = subject.expect(dialog) if subject.expect is not None else None
     if not calls:
         return "", None
-    if expected is not None and expected.settled:
-        return "no exception, because the packets are valid", setting.script(calls, calls)
-    test = ["try:", *indented(calls), "except Exception as error:"]
-    test += [f"    assert isinstance(error, {_OWN_ERRORS})"]
-    return f"an answer, or a {_OWN_ERRORS}", setting.script(calls, test)
+    is_valid = expected is not None and expected.settled
+    script = writing.script(setting, "\n".join(calls), Answers(may_reject=not is_valid), calls)
+    if is_valid:
+        return "no exception, because the packets are valid", script
+    return f"an answer, or a {OWN_ERRORS}", script
 
 
 def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]]:
@@ -107,13 +110,12 @@ def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]
         first, *later = turns or [_Turn([])]
         turns = [_Turn([CONNECT, *first.statements], first.is_error), *later]
     else:
-        setting = connections.after_login(sources.of_stream("replies", recorder.replies), given)
+        setting = connections.after_login(recorder.replies, given)
     if replies and options.command != "ping":
         kind = ""
         if options.command in _CURSORS:
             kind = f"pymysql.cursors.{_CURSORS[options.command]}"
-        statements = (*setting.statements, f"cursor = connection.cursor({kind})")
-        setting = dataclasses.replace(setting, statements=statements)
+        setting = setting.extended((), [f"cursor = connection.cursor({kind})"])
     return setting, turns
 
 
@@ -155,22 +157,20 @@ def _rows(options: Options) -> str:
     }.get(options.command, "list(cursor.fetchall())")
 
 
-def _tolerating_errors(turns: Sequence[_Turn]) -> Iterator[str]:
+def _tolerating_errors(setting: Setting, turns: Sequence[_Turn]) -> Iterator[str]:
     for turn in turns:
         if turn.is_error:
-            yield suppressing(_OWN_ERRORS, *turn.statements)
+            yield writing.unless_rejected(setting, *turn.statements)
         else:
             yield from turn.statements
 
 
 def _until_error(setting: Setting, calls: list[str]) -> list[str]:
     """Return the calls up to the one that raises an exception, or none if all succeed."""
-    namespace: dict[str, object] = {}
-    exec("\n".join([*setting.imports, *setting.definitions, *setting.statements]), namespace)
+    namespace: dict[str, object] = {"contextlib": contextlib}
+    exec("\n".join([*setting.imports, *setting.statements]), namespace)
     for index, call in enumerate(calls):
-        try:
-            exec(call, namespace)
-        except Exception:  # that is the failure to explain
+        if error_of(exec, call, namespace):
             return calls[: index + 1]
     return []
 
@@ -178,14 +178,13 @@ def _until_error(setting: Setting, calls: list[str]) -> list[str]:
 def _for_answer(
     setting: Setting, turns: Sequence[_Turn], wrong: WrongAnswer, options: Options
 ) -> tuple[str, Script]:
-    earlier = [*_tolerating_errors(turns[: wrong.position])]
+    setting = setting.extended((), _tolerating_errors(setting, turns[: wrong.position]))
     last = turns[wrong.position].statements
-    setting = dataclasses.replace(setting, statements=(*setting.statements, *earlier))
     wanted = wrong.wanted
     if wanted.code is not None:
         is_text = wrong.part == "error text"
         source = _source(wanted.text if is_text else wanted.code)
-        test = ["try:", *indented(last), f"except {_OWN_ERRORS} as error:"]
+        test = [block("try:", *last), f"except {OWN_ERRORS} as error:"]
         test += [f"    assert error.args[{1 if is_text else 0}] == {source}", "else:"]
         test += ['    pytest.fail("no error is raised")']
         shown = _until_error(setting, [*last]) or last
@@ -196,8 +195,8 @@ def _for_answer(
     if field == "rows":
         last = [statement for statement in last if statement != call]
         value = [*(value or ())]
-    calls = [*last, call]
-    return _source(value), setting.script(calls, [*last, f"assert {call} == {_source(value)}"])
+    source = _source(value)
+    return source, writing.script(setting.extended((), last), call, Returns((Source(source),)))
 
 
 def _source(value: object) -> str:

@@ -7,20 +7,20 @@ import dataclasses
 import io
 import traceback
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.mysql.checks import expected_values, packets, roundtrip, rules, scan, split
 from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
 from fuzzfarm.targets.mysql.explaining.clients import dialog_scripts
 from fuzzfarm.targets.mysql.explaining.clients.simpler_dialogs import simpler
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, summary_of
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 
 _CHECKS: Final = {"packets": packets.check, "roundtrip": roundtrip.check, "split": split.check}
 _COST_OF_LARGE: Final = 40
@@ -59,47 +59,48 @@ def explain(failed: FailedCase) -> Explanation:
     error = failed.error
     is_valid = _is_valid(dialog, subject)
 
-    def fails(other: Dialog) -> bool:
-        nonlocal error
+    def error_for(other: Dialog) -> Exception | None:
         if is_valid and not _is_valid(other, subject):
-            return False
+            return None
         reading = dataclasses.replace(subject, read=lambda _: other)
-        found = error_of(_CHECKS[failed.check], failed.data, reading)
-        if found is None or not is_alike(found, failed.error) or _part(found) != _part(error):
-            return False
-        error = found
-        return True
+        return error_of(_CHECKS[failed.check], failed.data, reading)
 
     with warnings.catch_warnings(), contextlib.redirect_stderr(io.StringIO()):
         warnings.simplefilter("ignore")
-        if is_repeatable(error):
-            dialog = reduced(
-                dialog,
-                simpler,
-                fails,
-                lambda other: _COST_OF_LARGE if other.large else 1,
+        needed = dialog.options
+        if can_repeat(error):
+            dialog = smallest(
+                dialog, simpler, lambda other: is_same(error_for(other), error), cost=_cost
             )
+            error = error_for(dialog) or error
+            needed = _needed_options(dialog, error_for)
         expected, script = dialog_scripts.written(dialog, subject, error)
     function = "pymysql.cursors.Cursor.execute"
     if dialog.options.own_start or dialog.options.numbered or not dialog.packets:
         function = "pymysql.Connection.connect"
-    _, _, summary = summary_of(error).rpartition(": ")  # `needs` has the command
     return Explanation(
         function=function,
-        summary=summary,
+        summary=error.symptom if isinstance(error, Violation) else "",
         expected=expected,
-        needs=tuple(_needs(dialog, error, is_valid=_is_valid(dialog, subject))),
+        needs=tuple(
+            _needs(Dialog(needed, dialog.packets), error, is_valid=_is_valid(dialog, subject))
+        ),
         script=script,
     )
 
 
-def _part(error: BaseException) -> str:
-    """Return the wrong part of an answer, or else the key of a violation."""
-    if not isinstance(error, Violation):
-        return ""
-    if isinstance(error.facts, WrongAnswer):
-        return error.facts.part
-    return error.oracle
+def _cost(dialog: Dialog) -> int:
+    return _COST_OF_LARGE if dialog.large else 1
+
+
+def _needed_options(dialog: Dialog, error_for: Callable[[Dialog], Exception | None]) -> Options:
+    """Return the options without those that only the crash key names, but no failure needs."""
+    options = dialog.options
+    for name in ("charset", "command"):
+        plain = dataclasses.replace(options, **{name: getattr(Options(), name)})
+        if plain != options and error_for(Dialog(plain, dialog.packets)):
+            options = plain
+    return options
 
 
 def _needs(dialog: Dialog, error: BaseException, *, is_valid: bool) -> Iterator[str]:
@@ -118,7 +119,7 @@ def _needs(dialog: Dialog, error: BaseException, *, is_valid: bool) -> Iterator[
         if facts.part != "values":
             yield f"an answer with a certain {facts.part} field"
     elif isinstance(error, Violation):
-        yield f"a case in which {summary_of(error)}"
+        yield f"a case in which {error.symptom}"
     elif not is_valid:
         return
     options = dialog.options

@@ -9,7 +9,8 @@ import time
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.reduction import shorter, smallest
 from fuzzfarm.targets.mysql.checks import escape, rules
 from fuzzfarm.targets.mysql.checks.client_session import Refused
 from fuzzfarm.targets.mysql.checks.escape import Misescaped
@@ -18,7 +19,6 @@ from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer
 from fuzzfarm.targets.mysql.checks.servers import well_behaved
 from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.explaining.clients import connections
-from fuzzfarm.targets.mysql.explaining.reducing import is_alike, reduced, shorter
 from fuzzfarm.targets.mysql.inputs import escape_input
 from fuzzfarm.targets.mysql.inputs.escape_input import (
     CHARSETS,
@@ -30,15 +30,21 @@ from fuzzfarm.targets.mysql.inputs.escape_input import (
     Thing,
     Whole,
 )
-from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import (
+    Answers,
+    Holds,
+)
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 from fuzzfarm.targets.toolkit.scripts import Script, Setting
 
 _TEXTS: Final = (str, bytes, bytearray, dict, Thing, Whole, Real)
 """The values whose text an attacker may choose."""
-_SENT: Final = "[call.args[0][5:] for call in connection._sock.sendall.call_args_list]"
-"""The expression for the statements that were sent, without their headers and command bytes."""
+_SENT: Final = "sent_by(cursor)"
+_REJECTING: Final = "contextlib.suppress(pymysql.MySQLError, TypeError, UnicodeError)"
+"""The errors that `escape.wrong_refusal` may accept."""
 _PLAIN: Final[dict[str, Any]] = {
     "call": ClientMethod.EXECUTE,
     "wording": 0,
@@ -54,9 +60,19 @@ _CLASSES: Final = (
         for kind, base in ((Text, "str"), (Whole, "int"), (Real, "float"))
     ),
     "class Octets(bytes):\n    pass",
-    "class Thing:\n    def __init__(self, text):\n        self.text = text\n\n"
-    "    def __str__(self):\n        return self.text",
 )
+
+
+@dataclasses.dataclass(frozen=True)
+class _Candidate:
+    """A case that is compared by its source, because 1 equals True, and a list has no hash."""
+
+    case: EscapeInput = dataclasses.field(compare=False)
+    source: str
+
+    @classmethod
+    def of(cls, case: EscapeInput) -> _Candidate:
+        return cls(case, _source(tuple(getattr(case, name) for name in (*_PLAIN, "rows"))))
 
 
 def assess(failed: FailedCase) -> Assessment:
@@ -74,19 +90,15 @@ def explain(failed: FailedCase) -> Explanation:
     facts = failed.facts if isinstance(failed.facts, Misescaped) else None
     case, wrong = facts or (escape_input.read(failed.data), None)
 
-    def fails(other: EscapeInput) -> bool:
-        nonlocal wrong
-        try:
-            found = escape.wrong_in(failed.subject, other)
-        except Exception as error:  # any error is only compared
-            return is_alike(error, failed.error)
-        if found is None or wrong is None or found.what != wrong.what:
-            return False
-        wrong = found
-        return True
+    def fails(other: _Candidate) -> bool:
+        return is_same(error_of(escape.require, failed.subject, other.case), failed.error)
 
-    if is_repeatable(failed.error):
-        case = reduced(case, _simpler, fails)
+    if can_repeat(failed.error):
+        start = _Candidate.of(case)
+        case = smallest(start, lambda other: map(_Candidate.of, _simpler(other.case)), fails).case
+        found = error_of(escape.require, failed.subject, case)
+        if isinstance(found, Violation) and isinstance(found.facts, Misescaped):
+            case, wrong = found.facts
     method, text, parameters = escape.call_of(case)
     call = f"cursor.{method}({literal(text)}, {_source(parameters)})"
     expected, script = _written(case, wrong, call, failed.error)
@@ -146,27 +158,21 @@ def _needs(case: EscapeInput) -> Iterator[str]:
 
 
 def _setting(case: EscapeInput) -> Setting:
-    status = 0
-    remark = ""
-    if not case.backslash_escapes:
-        status = well_behaved.NO_BACKSLASH_ESCAPES
-        remark = "  # NO_BACKSLASH_ESCAPES"
+    status = 0 if case.backslash_escapes else well_behaved.NO_BACKSLASH_ESCAPES
     count = len(case.rows)
     if case.call is ClientMethod.PROCEDURE:
         count = 2  # `callproc` sends a SET and a CALL
-    replies = literal(well_behaved.packet(1, well_behaved.ok(status)))
+    arguments = [literal(well_behaved.packet(1, well_behaved.ok(status)))]
     if count > 1:
-        replies += f" * {count}"
-    options = {} if case.charset == CHARSETS[0] else {"charset": case.charset}
-    setting = connections.after_login([f"replies = {replies}  # OK"], options)
-    statements = [
-        *setting.statements,
-        f"connection.server_status = {status}{remark}",
-        "cursor = connection.cursor()",
-    ]
-    if case.short:
-        statements.append(f"cursor.max_stmt_length = {escape.SHORT_BYTES}")
-    return Setting(setting.imports, statements, _CLASSES)
+        arguments[0] += f" * {count}"
+    if status:
+        arguments.append("server_status=SERVER_STATUS_NO_BACKSLASH_ESCAPES")
+    if case.charset != CHARSETS[0]:
+        arguments.append(f"charset={literal(case.charset)}")
+    statements = [f"cursor.max_stmt_length = {escape.SHORT_BYTES}"] if case.short else []
+    imports = ["from pymysql.constants.SERVER_STATUS import SERVER_STATUS_NO_BACKSLASH_ESCAPES"]
+    setting = connections.with_cursor(arguments).extended(imports, statements, _CLASSES)
+    return dataclasses.replace(setting, rejecting=_REJECTING)
 
 
 def _written(
@@ -175,25 +181,23 @@ def _written(
     """Return the right outcome in words, and the script."""
     setting = _setting(case)
     may_reject = case.charset != CHARSETS[0] or escape.wrong_refusal(case, Refused("")) is None
-    if not is_repeatable(error):
-        return "a statement or an error", scripts.raising(setting, call, error, may_reject=True)
+    if not can_repeat(error):
+        answers = Answers(error, may_reject=True)
+        return "a statement or an error", writing.script(setting, call, answers)
     if wrong is None or not wrong.statements:
-        if not may_reject:
-            return "a statement with the parameters", setting.script([call], [call])
-        test = connections.suppressing("pymysql.MySQLError, TypeError", call)
-        return "a statement, or a pymysql.MySQLError", setting.script([call], [test])
+        expected = "a statement with the parameters"
+        if may_reject:
+            expected = "a statement, or a pymysql.MySQLError"
+        return expected, writing.script(setting, call, Answers(may_reject=may_reject))
     expected = "the application's statement, with one literal for each value"
-    assertion = f"sent != {literal(wrong.statements)}"
+    condition = f"{_SENT} != {literal(wrong.statements)}"
     if allowed := _right_statements(case):
         expected = f"one literal with the value, as in {literal(allowed[0])}"
-        assertion = f"sent[0] in {literal(allowed)}"
-    calls = [call]
+        condition = f"{_SENT}[0] in {literal(allowed)}"
     if may_reject:
         expected += ", or a rejection"
-        calls = ["try:", f"    {call}", "except Exception:  # a rejection is fine", "    return"]
-    return expected, setting.script(
-        [call, _SENT], [*calls, f"sent = {_SENT}", f"assert {assertion}"]
-    )
+    owed = Holds(condition, may_reject=may_reject)
+    return expected, writing.script(setting, {"_": call}, owed, [call, _SENT])
 
 
 def _right_statements(case: EscapeInput) -> list[bytes]:
@@ -234,7 +238,7 @@ def _spellings(text: bytes) -> Iterator[bytes]:
 def _source(value: object) -> str:
     """Return the expression for a parameter, with the classes of `_CLASSES`."""
     if isinstance(value, Thing):
-        return f"Thing({literal(value.text)})"
+        return f'type("Thing", (), {{"__str__": lambda _: {literal(value.text)}}})()'
     if isinstance(value, Text | Whole | Real | Octets):
         return f"{type(value).__name__}({literal(value.__getnewargs__()[0])})"
     if isinstance(value, time.struct_time):

@@ -4,37 +4,42 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterator
+from typing import Final
 
-from fuzzfarm.targets.kit.reader_scripts import is_repeatable
+from fuzzfarm.targets.kit import writing
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.mysql.checks import rogue
 from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Session
 from fuzzfarm.targets.mysql.checks.servers import hostile
 from fuzzfarm.targets.mysql.explaining.clients import connections
-from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, Recorder, suppressing
-from fuzzfarm.targets.mysql.explaining.reducing import error_of, reduced
+from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, Recorder
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import PING
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import (
+    Omits,
+)
+from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 from fuzzfarm.targets.toolkit.world.memory_network import Peer
+
+_REJECTING: Final = "contextlib.suppress(pymysql.MySQLError, RuntimeError)"
+"""PyMySQL documents the RuntimeError for a forbidden request for a file."""
 
 
 def explain(failed: FailedCase) -> Explanation:
     """Return the shortest exchange in which the client leaks a secret or mixes up answers."""
     violation = failed.violation
     leaked = failed.facts
-    if violation is None or not isinstance(leaked, bytes | str) or not is_repeatable(violation):
+    if violation is None or not isinstance(leaked, bytes | str) or not can_repeat(violation):
         return Explanation(function="pymysql.Connection")
 
     def fails(other: bytes) -> bool:
         found = error_of(rogue.check, other, failed.subject)
-        if not isinstance(found, Violation):
-            return False
-        return found.oracle == violation.oracle and found.facts == leaked
+        return is_same(found, violation) and getattr(found, "facts", None) == leaked
 
-    data = reduced(failed.data, _simpler, fails)
+    data = smallest(failed.data, _simpler, fails)
     recorder = _recorded(data, failed.subject)
     if isinstance(leaked, bytes):
         end = next(at for at, (_, sent) in enumerate(recorder.exchanged) if leaked in sent)
@@ -48,19 +53,18 @@ def explain(failed: FailedCase) -> Explanation:
     if hostile.read(data).local_infile:
         options["local_infile"] = True
     setting = connections.before_login(recorder.replies, options, special)
+    setting = dataclasses.replace(setting, rejecting=_REJECTING)
     calls = [*_calls(recorder)]
     if isinstance(leaked, str):
         query = f"cursor.execute({literal(f'SELECT {leaked!r}')})"
         earlier = [
-            suppressing("Exception", call, "cursor.fetchall()")
+            writing.unless_rejected(setting, call, "cursor.fetchall()")
             for call in calls[: calls.index(query)]
         ]
         start = [CONNECT, "cursor = connection.cursor()", *earlier]
         markers = tuple(f"marker-{number}" for number in range(rogue.QUESTIONS))
         others = literal([((other,),) for other in markers if other != leaked])
-        fetch = suppressing(
-            "pymysql.MySQLError", query, f"assert cursor.fetchall() not in {others}"
-        )
+        fetch = writing.unless_rejected(setting, query, f"assert cursor.fetchall() not in {others}")
         return Explanation(
             function="pymysql.cursors.Cursor.execute",
             expected=f"the row {leaked!r}, or an error",
@@ -73,15 +77,13 @@ def explain(failed: FailedCase) -> Explanation:
     if calls:
         function = "pymysql.cursors.Cursor.execute"
         start += [CONNECT, "cursor = connection.cursor()"]
-    steps = [*start, *(suppressing("Exception", call) for call in calls or [CONNECT])]
+    steps = [*start, *(writing.unless_rejected(setting, call) for call in calls or [CONNECT])]
+    shown = [f"{literal(leaked)} in sock.sent"]
     return Explanation(
         function=function,
         expected=f"False, because the server must not receive {literal(leaked)}",
         needs=(_request(recorder, leaked),),
-        script=setting.script(
-            [*steps, f"{literal(leaked)} in sent"],
-            [*steps, f"assert {literal(leaked)} not in sent"],
-        ),
+        script=writing.script(setting.extended((), steps), "sock.sent", Omits(leaked), shown),
     )
 
 

@@ -6,10 +6,10 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kit.reduction import shorter
 from fuzzfarm.targets.mysql.checks import scan
 from fuzzfarm.targets.mysql.checks.payload_cursor import Cursor
 from fuzzfarm.targets.mysql.checks.servers import well_behaved
-from fuzzfarm.targets.mysql.explaining.reducing import shorter
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, InputPacket, Options, grown
 
 MOST_LOGIN_PACKETS: Final = 4

@@ -222,8 +222,9 @@ def _value(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...] = (
         return _ask(clients, case, way, pushes)
     except clients.errors.RedisError as error:
         violation = Violation(
-            f"replies: {case.name}: the client rejects a well-formed reply",
+            "the client rejects a well-formed reply",
             f"{type(error).__name__}: {error}",
+            check=f"replies: {case.name}",
             key=f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
             facts=Asked(case, way, pushes),
         )
@@ -292,7 +293,8 @@ def _require_error(clients: Clients, case: Case, way: Way) -> None:
         slot = getattr(error, "slot_id", None)
         if slot is not None and (slot, getattr(error, "port", None)) != (3999, 6381):
             raise Violation(
-                "replies: the exception for a cluster redirect has the wrong slot or port",
+                "the exception for a cluster redirect has the wrong slot or port",
+                check="replies",
                 key="replies: an error tells another node",
                 expected={"slot_id": 3999, "port": 6381},
                 actual={"slot_id": slot, "port": getattr(error, "port", None)},
@@ -301,8 +303,9 @@ def _require_error(clients: Clients, case: Case, way: Way) -> None:
         return
     _note_reply(clients, case, way)
     raise Violation(
-        "replies: the client returns a value for an error reply instead of raising",
+        "the client returns a value for an error reply instead of raising",
         case.name,
+        check="replies",
         key="replies: an error is not raised",
         actual=value,
         facts=Asked(case, way),
@@ -318,8 +321,9 @@ def _require_whole(clients: Clients, case: Case, read: Read) -> None:
         _note_reply(clients, case, read.way)
         start = f"replies: {case.name}"
         return Violation(
-            f"{start}: {summary}",
+            summary,
             detail,
+            check=start,
             key=f"{start}: {key}",
             actual=value,
             facts=Loss(case, read, lost),
@@ -357,8 +361,9 @@ def _require_equal(clients: Clients, case: Case, left: Read, right: Read, what: 
         for read in (left, right):
             _note_reply(clients, case, read.way, read.pushes)
         violation = Violation(
-            f"replies: {case.name}: {_WORDING[what]}",
+            _WORDING[what],
             _first_difference(left.value, right.value),
+            check=f"replies: {case.name}",
             key=f"replies: {case.name}: {what}",
             expected=left.value,
             actual=right.value,
