@@ -33,6 +33,12 @@ class Socket:
 
     def recv(self, size, flags=0):
         return next(filter(None, (chunk.read(size) for chunk in self.chunks)), b"")"""
+# The chunks arrive one after the other, because a StreamReader joins those that it has.
+_ASYNC_STREAM: Final = """\
+stream, later = asyncio.StreamReader(), asyncio.get_running_loop().call_later
+for index, chunk in enumerate(chunks):
+    later(index / 100, stream.feed_data, chunk)
+later(len(chunks) / 100, stream.feed_eof)"""
 
 
 class Trace(NamedTuple):
@@ -77,14 +83,19 @@ class ReaderCode(CallWriter, abc.ABC):
             call.operation: call.value for call in usual.made if call.ending is Ending.RESULT
         }
 
-    @property
-    def definitions(self) -> list[str]:
-        """The function `values_of`, and everything that it may need."""
-        return [_COLLECT, _SOCKET, self.values_of()]
+    def definitions(self, rejecting: str = "") -> list[str]:
+        """Return the function `values_of`, and everything that it may need.
+
+        With the context manager `rejecting`, it returns the values that precede a rejection.
+        """
+        *start, reading = self._statements()
+        if rejecting:
+            reading = block(f"with {rejecting}:", reading)
+        return [_COLLECT, block("def values_of(*chunks):", *start, reading, "return values")]
 
     @abc.abstractmethod
-    def values_of(self) -> str:
-        """Return the definition of `values_of`."""
+    def _statements(self) -> list[str]:
+        """Return the statements of `values_of`, of which only the last one reads."""
 
     def session(self, chunks: Sequence[bytes], made: Sequence[Call]) -> list[str]:  # noqa: ARG002 - for streams
         """Return the statements for recorded calls that have read the chunks."""
@@ -128,8 +139,7 @@ class FedCode(ReaderCode):
         super().__init__(reader, usual)
         self.shape = shape
 
-    def values_of(self) -> str:
-        """Return the definition of `values_of`."""
+    def _statements(self) -> list[str]:
         start = [*self._creation(), "values = []"]
         feed = self.listed(self.usual.made[0], "chunk")
         get = self.listed(self.usual.made[-1])
@@ -151,8 +161,7 @@ class FedCode(ReaderCode):
             # The bound ends the test of a getter that never runs dry.
             loop = block("for _ in range(sum(map(len, chunks))):", *take)
             steps = [feed, self._unless_waiting(waiting, loop)]
-        feeding = block("for chunk in chunks:", *steps)
-        return block("def values_of(*chunks):", *start, feeding, "return values")
+        return [*start, block("for chunk in chunks:", *steps)]
 
 
 class FunctionCode(ReaderCode):
@@ -172,8 +181,7 @@ class FunctionCode(ReaderCode):
     def _literal(self, buffer: bytes) -> str:
         return literal(bytearray(buffer) if self._is_in_place else buffer)
 
-    def values_of(self) -> str:
-        """Return the definition of `values_of`."""
+    def _statements(self) -> list[str]:
         shape = self.shape
         usual = self.usual.made[0]
         start = "values = []"
@@ -188,7 +196,7 @@ class FunctionCode(ReaderCode):
             is_dry = block(f"if (value := {self.listed(usual, 'chunk')}) is None:", "break")
             loop = block("for chunk in chunks:", is_dry, "values.append(value)")
             reading = self._unless_waiting(shape.waiting, loop)
-        return block("def values_of(*chunks):", start, reading, "return values")
+        return [start, reading]
 
     def _loop(self, shape: Buffered) -> str:
         """Return the loop that takes all complete messages from `data`."""
@@ -237,25 +245,21 @@ class StreamCode(ReaderCode):
             return f"stream = Socket({chunks})"
         return f"stream = io.BytesIO({joined})"
 
-    def values_of(self) -> str:
-        """Return the definition of `values_of`."""
-        header = "def values_of(*chunks):"
+    def definitions(self, rejecting: str = "") -> list[str]:  # noqa: ARG002 - it takes a count instead
+        """Return the function `values_of`, and everything that it may need."""
+        header = "def values_of(*chunks):" if self.is_iterator else "def values_of(*chunks, count):"
+        if self.shape.is_async:
+            header = f"async {header}"
+        return [_COLLECT, _SOCKET, block(header, *self._statements())]
+
+    def _statements(self) -> list[str]:
         values = self.listed(self.usual.made[0])
         if not self.is_iterator:
-            header = "def values_of(*chunks, count):"
             values = f"[{values} for _ in range(count)]"
-        end = [*self._creation(), f"return {values}"]
+        start = _ASYNC_STREAM
         if not self.shape.is_async:
-            return block(header, self._stream("*chunks", 'b"".join(chunks)'), *end)
-        # The chunks arrive one after the other, because a StreamReader joins those that it has.
-        return block(
-            f"async {header}",
-            "stream, later = asyncio.StreamReader(), asyncio.get_running_loop().call_later",
-            "for index, chunk in enumerate(chunks):",
-            "    later(index / 100, stream.feed_data, chunk)",
-            "later(len(chunks) / 100, stream.feed_eof)",
-            *end,
-        )
+            start = self._stream("*chunks", 'b"".join(chunks)')
+        return [start, *self._creation(), f"return {values}"]
 
     def values_from(self, arguments: str, count: int | str) -> str:
         """Return an expression for the first `count` results."""

@@ -33,14 +33,18 @@ class ReaderScripts:
         self.definitions: list[str] = []
         """The helpers that a target's assertions need. Their imports go to `code.imports`."""
 
-    def setting(self) -> Setting:
-        """Return the imports, the definitions and the rejections for the expressions of `code`."""
+    def setting(self, *, keeps_values: bool = False) -> Setting:
+        """Return the imports, the definitions and the rejections for the expressions of `code`.
+
+        With `keeps_values`, a rejection only ends `values_of`, as it ends the replay.
+        """
         packages, classes = self._reader.shape.code.deliberate_errors()
         if isinstance(self.code, StreamCode):  # that is how a stream reports an incomplete message
             classes = [*classes, EOFError]
-        definitions = [*self.code.definitions, *self.definitions]  # this adds imports
+        setting = spelling.rejecting(packages, classes)
+        own = self.code.definitions(setting.rejecting if keeps_values else "")  # this adds imports
         imports = [*self.code.spelling.imports, *self.code.imports]
-        return spelling.rejecting(packages, classes).extended(imports, (), definitions)
+        return setting.extended(imports, (), [*own, *self.definitions])
 
     def script(self, calls: writing.Calls, owed: Owed, shown: Sequence[str] = ()) -> Script:
         """Return the script for expressions of `code`."""
@@ -151,7 +155,10 @@ class ReaderScripts:
         condition = f"len(values) {'<=' if may_reject else '=='} {after}"
         if not after:
             condition = "values == []"
-        return self.asserting(chunks, Holds(condition, may_reject=may_reject), after)
+        setting = self.setting(keeps_values=may_reject)
+        owed = Holds(condition, may_reject=isinstance(code, StreamCode))
+        calls = {"values": code.values(chunks, after)}
+        return writing.script(setting, calls, owed, self.session(chunks, after))
 
     def rejecting(self, chunks: Sequence[bytes]) -> Script:
         """Return the script for chunks that must cause an error, instead of a wait for more."""

@@ -23,11 +23,10 @@ from fuzzfarm.targets.mysql.subjects.shapes import Classifier
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.owed import Avoids, Returns, Source, (
+from fuzzfarm.targets.toolkit.owed import (
     Answers,
-    Different,
+    Avoids,
     Owed,
-    Same,
 )
 from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 from fuzzfarm.targets.toolkit.scripts import Script, Setting
