@@ -27,6 +27,8 @@ from fuzzfarm.targets.toolkit.owed import (
     Answers,
     Avoids,
     Owed,
+    Returns,
+    Source,
 )
 from fuzzfarm.targets.toolkit.same_failure import can_repeat, error_of, is_same
 from fuzzfarm.targets.toolkit.scripts import Script, Setting

@@ -37,6 +37,10 @@ PLANTED = [
 ]
 
 
+def without_last(text):
+    return text[:-1]
+
+
 def reference_parser():
     return faulty_parsers.decoder()()
 
@@ -70,7 +74,7 @@ def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path, mo
     module = own_resp3.__name__
     for code, changes in (
         (own_resp3.native, {"(": abs}),
-        (own_resp3.like_a_client, {"-": bytes.swapcase}),
+        (own_resp3.like_a_client, {"-": without_last}),
     ):
         monkeypatch.setattr(own_resp3, "CHANGES", changes)
         source = first_findings.exported("resp", code, "")

@@ -66,10 +66,12 @@ def after_login(replies: bytes, options: Mapping[str, object]) -> Setting:
     return with_helpers(setting, offline.logged_in, offline.packet)
 
 
-def with_cursor(arguments: Sequence[str]) -> Setting:
-    """Return the setting of a cursor whose statements matter, from arguments for `logged_in`."""
-    setting = _SETTING.extended((), [f"cursor = logged_in({', '.join(arguments)}).cursor()"])
-    return with_helpers(setting, offline.logged_in, offline.sent_by)
+def with_cursor(options: Mapping[str, object]) -> Setting:
+    """Return the setting of a cursor that records its statements."""
+    arguments = ", ".join(f"{name}={literal(value)}" for name, value in options.items())
+    setting = with_helpers(_SETTING, offline.recording_cursor)
+    creation = f"cursor = recording_cursor({arguments})"
+    return with_helpers(setting, offline.logged_in).extended((), [creation])
 
 
 def _keywords(options: Mapping[str, object]) -> list[str]:

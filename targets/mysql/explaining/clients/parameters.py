@@ -16,7 +16,6 @@ from fuzzfarm.targets.mysql.checks.client_session import Refused
 from fuzzfarm.targets.mysql.checks.escape import Misescaped
 from fuzzfarm.targets.mysql.checks.literals.expected import Wrong, encoded, kind_of, read_value
 from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer
-from fuzzfarm.targets.mysql.checks.servers import well_behaved
 from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.explaining.clients import connections
 from fuzzfarm.targets.mysql.inputs import escape_input
@@ -42,7 +41,7 @@ from fuzzfarm.targets.toolkit.scripts import Script, Setting
 
 _TEXTS: Final = (str, bytes, bytearray, dict, Thing, Whole, Real)
 """The values whose text an attacker may choose."""
-_SENT: Final = "sent_by(cursor)"
+_SENT: Final = "cursor.sent"
 _REJECTING: Final = "contextlib.suppress(pymysql.MySQLError, TypeError, UnicodeError)"
 """The errors that `escape.wrong_refusal` may accept."""
 _PLAIN: Final[dict[str, Any]] = {
@@ -158,20 +157,13 @@ def _needs(case: EscapeInput) -> Iterator[str]:
 
 
 def _setting(case: EscapeInput) -> Setting:
-    status = 0 if case.backslash_escapes else well_behaved.NO_BACKSLASH_ESCAPES
-    count = len(case.rows)
-    if case.call is ClientMethod.PROCEDURE:
-        count = 2  # `callproc` sends a SET and a CALL
-    arguments = [literal(well_behaved.packet(1, well_behaved.ok(status)))]
-    if count > 1:
-        arguments[0] += f" * {count}"
-    if status:
-        arguments.append("server_status=SERVER_STATUS_NO_BACKSLASH_ESCAPES")
+    options: dict[str, object] = {}
+    if not case.backslash_escapes:
+        options["no_backslash_escapes"] = True
     if case.charset != CHARSETS[0]:
-        arguments.append(f"charset={literal(case.charset)}")
+        options["charset"] = case.charset
     statements = [f"cursor.max_stmt_length = {escape.SHORT_BYTES}"] if case.short else []
-    imports = ["from pymysql.constants.SERVER_STATUS import SERVER_STATUS_NO_BACKSLASH_ESCAPES"]
-    setting = connections.with_cursor(arguments).extended(imports, statements, _CLASSES)
+    setting = connections.with_cursor(options).extended((), statements, _CLASSES)
     return dataclasses.replace(setting, rejecting=_REJECTING)
 
 
