@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import functools
 import re
 from collections.abc import Callable
@@ -37,8 +38,41 @@ KINDS: Final = {
     ord(">"): "push",
     ord("|"): "attribute",
 }
-_SUBJECT_DOES: Final = {"accepts": "accepts", "refuses": "rejects", "waits": "waits for more of"}
-_BASELINE_DOES: Final = {**_SUBJECT_DOES, "waits": "considers incomplete"}
+
+
+class _Verdict(enum.StrEnum):
+    """The reactions of a parser to a frame, as crash keys name them."""
+
+    ACCEPTS = "accepts"
+    REJECTS = "refuses"
+    WAITS = "waits"
+
+
+_SUBJECT_DOES: Final = {
+    _Verdict.ACCEPTS: "accepts",
+    _Verdict.REJECTS: "rejects",
+    _Verdict.WAITS: "waits for more of",
+}
+_BASELINE_DOES: Final = {**_SUBJECT_DOES, _Verdict.WAITS: "considers incomplete"}
+
+
+class Symptom(enum.StrEnum):
+    """The ways in which a parser is wrong, if the one that it differs from is right."""
+
+    CHANGES_DATA = "the parser changes or loses data without an error"
+    """Only the data differs, in a frame that every parser must read."""
+    MISREADS = "the parser misreads a valid frame"
+    RETURNS_EARLY = "the parser returns a value for a part of a frame"
+    REJECTS = "the parser rejects a valid frame"
+    WITHHOLDS = "the parser returns no value for a complete frame"
+    TOLERATES = "the parser raises no error for a malformed frame"
+
+
+_SYMPTOMS: Final = {
+    _Verdict.ACCEPTS: Symptom.RETURNS_EARLY,
+    _Verdict.REJECTS: Symptom.REJECTS,
+    _Verdict.WAITS: Symptom.WITHHOLDS,
+}
 
 
 class Disagreement(NamedTuple):
@@ -46,8 +80,7 @@ class Disagreement(NamedTuple):
 
     place: slice
     """The bytes of the input that make up the frame."""
-    is_silent: bool
-    """Whether only the data differs, in a frame that every parser must read."""
+    symptom: Symptom
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -141,7 +174,7 @@ def _require_equal(
         if seen == expected:
             continue
         unit = units[min(number, len(units) - 1)]
-        at = first_difference(seen, expected, unit)
+        at = _first_difference(seen, expected, unit)
         if at is None:
             continue
         repeated = number < len(units) and repeated_keys(units[number])
@@ -153,13 +186,14 @@ def _require_equal(
         frame = _frame_of(data, unit)
         has_all_frames = len(ours.frames) == len(theirs.frames)
         is_silent = has_all_frames and not validity.may_reject(subject, frame)
+        symptom = Symptom.CHANGES_DATA if is_silent and units[-1].complete else Symptom.MISREADS
         violation = Violation(
             summary,
             f"item {at} of frame {number}",
             key=f"{pair}: another value: {kinds}",
             expected=expected[at],
             actual=seen[at],
-            facts=Disagreement(slice(unit.start, unit.end), is_silent and units[-1].complete),
+            facts=Disagreement(slice(unit.start, unit.end), symptom),
         )
         raise _rule_for(frame).broken(violation)
     our_verdict = _verdict(ours, theirs)
@@ -168,9 +202,9 @@ def _require_equal(
         # The parsers disagree on the first frame that one of them has not returned.
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]
         frame = _frame_of(data, unit)
-        if our_verdict == "refuses" and validity.may_reject(subject, frame):
+        if our_verdict is _Verdict.REJECTS and validity.may_reject(subject, frame):
             return
-        if their_verdict == "refuses" and not _must_reject(subject, frame):
+        if their_verdict is _Verdict.REJECTS and not _must_reject(subject, frame):
             return
         cause = _cause(unit, ours, theirs)
         violation = Violation(
@@ -180,12 +214,12 @@ def _require_equal(
             key=f"{pair}: {our_verdict} where the other {their_verdict}: {cause}",
             expected=theirs,
             actual=ours,
-            facts=Disagreement(slice(unit.start, unit.end), is_silent=False),
+            facts=Disagreement(slice(unit.start, unit.end), _SYMPTOMS[our_verdict]),
         )
         raise _rule_for(frame).broken(violation)
 
 
-def first_difference(seen: list[Item], expected: list[Item], unit: Unit) -> int | None:
+def _first_difference(seen: list[Item], expected: list[Item], unit: Unit) -> int | None:
     """Return the index of the first item that differs, apart from the spelling of a big number."""
     spellings = {token.line for token in unit.tokens if token.kind == BIG_NUMBER}
     for at, (ours, theirs) in enumerate(zip(seen, expected, strict=False)):
@@ -223,11 +257,11 @@ def _must_reject(subject: Implementation, frame: Message) -> bool:
     return is_evident and subject.limits is None
 
 
-def _verdict(outcome: ParseOutcome, other: ParseOutcome) -> str:
+def _verdict(outcome: ParseOutcome, other: ParseOutcome) -> _Verdict:
     """Return whether a parser accepts, rejects or waits after the frames that both returned."""
     if len(outcome.frames) > len(other.frames):
-        return "accepts"
-    return "refuses" if outcome.error is not None else "waits"
+        return _Verdict.ACCEPTS
+    return _Verdict.REJECTS if outcome.error is not None else _Verdict.WAITS
 
 
 def _cause(unit: Unit, ours: ParseOutcome, theirs: ParseOutcome) -> str:

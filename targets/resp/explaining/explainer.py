@@ -1,12 +1,20 @@
-"""Passes each failure of `resp` to the module that explains its check."""
+"""Passes each failure of `resp` to the module that explains its check, and explains a sample."""
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.resp.explaining import connections, parsers, replies, samples, servers
+from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.reader_samples import SampleCall, SampleWriter
+from fuzzfarm.targets.resp.explaining import connections, parsers, replies, servers
+from fuzzfarm.targets.resp.subjects.code import SAMPLE
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.literals import literal
 
+_COMMANDS: Final = ("GET key", "PING")
+"""The commands in the sample."""
 _OF_PARSERS: Final = Explainer(parsers.assess, parsers.explain)
 _BY_CHECK: Final = {
     **dict.fromkeys(("parse", "chunks", "roundtrip", "differential"), _OF_PARSERS),
@@ -27,4 +35,28 @@ def explain(failed: FailedCase) -> Explanation | None:
     return _BY_CHECK[failed.check].explain(failed)
 
 
-EXPLAINER: Final = Explainer(assess, explain, samples.explain)
+def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
+    """Return the call for two plain commands, unless the shape's name leaves it open."""
+    writer = SampleWriter(code, broken.calls)
+    call = writer.reading(broken.shape, SAMPLE)
+    if call is None:
+        return None
+    explanation = _of_call(writer, call)
+    # A wrong bound may show only if nothing follows the command.
+    alone = writer.reading(broken.shape, dataclasses.replace(SAMPLE, second=b""))
+    if call.messages > 1 or alone is None:
+        return explanation
+    return dataclasses.replace(explanation, alternative=_of_call(writer, alone))
+
+
+def _of_call(writer: SampleWriter, call: SampleCall) -> Explanation:
+    commands = _COMMANDS[: call.messages]
+    words = tuple(" ".join(commands).upper().split())
+    script = call.script([f"all(word in str(found).upper() for word in {literal(words)})"])
+    expected = " and ".join(f"the command {command}" for command in commands)
+    if call.progress:
+        expected += ", with the right count or rest"
+    return Explanation(function=writer.spelling.function, expected=expected, script=script)
+
+
+EXPLAINER: Final = Explainer(assess, explain, explain_sample)

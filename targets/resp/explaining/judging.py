@@ -1,22 +1,21 @@
-"""Judges one stream by the specification, so that a failure can be reduced without its check."""
+"""Judges some chunks with the oracles of the checks, and groups the rules into families."""
 
 from __future__ import annotations
 
-import enum
-from collections.abc import Sequence
+import dataclasses
+import itertools
+from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.resp.checks import deviations, outcomes, rules, validity
-from fuzzfarm.targets.resp.checks.differential import first_difference
-from fuzzfarm.targets.resp.checks.normalizing import view
-from fuzzfarm.targets.resp.checks.scan import scan
+from fuzzfarm.targets.resp.checks import differential, outcomes, rules
+from fuzzfarm.targets.resp.checks.chunks import split
+from fuzzfarm.targets.resp.checks.differential import Disagreement, Symptom
 from fuzzfarm.targets.resp.checks.specification import NEGATIVE, Message
 from fuzzfarm.targets.resp.explaining import classes
-from fuzzfarm.targets.resp.inputs.flaws import Flaw
-from fuzzfarm.targets.resp.inputs.frames import Frame
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome
 from fuzzfarm.targets.resp.subjects import baselines
-from fuzzfarm.targets.resp.subjects.reference import reference_resp3
+from fuzzfarm.targets.resp.subjects.reference import reference, reference_resp3
+from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule
 from fuzzfarm.targets.toolkit.same_failure import error_of, is_same
@@ -30,19 +29,6 @@ _ON_MALFORMED_FRAMES: Final = (
     rules.FAILS_FAST,
     rules.MALFORMED,
 )
-
-
-class Symptom(enum.StrEnum):
-    """The ways in which a library departs from the specification."""
-
-    CHANGES_DATA = "the parser changes or loses data without an error"
-    MISREADS = "the parser misreads a valid frame"
-    RETURNS_EARLY = "the parser returns a value for a part of a frame"
-    WRONG_END = "the parser finds the wrong end of a frame"
-    REJECTS = "the parser rejects a valid frame"
-    WITHHOLDS = "the parser returns no value for a complete frame"
-    ACCEPTS = "the parser returns a value for a malformed frame"
-    WAITS = "the parser waits for the rest of a malformed frame"
 
 
 def family(violation: Violation, subject: object) -> Rule | None:
@@ -76,62 +62,39 @@ def _require(subject: Implementation, chunks: Sequence[bytes]) -> None:
     stream = b"".join(chunks)
     if subject.declines is not None and subject.declines.applies(stream):
         return
-    outcome = subject.read(chunks)
-    if not subject.is_exact:
+    outcome = subject.read(chunks)  # no known deviation excuses an exception
+    if subject.is_exact:
+        _require_like_reference(subject, chunks)
+    else:
         outcomes.require(stream, outcome, subject.features, subject.style)
-    elif symptom := _symptom(subject, stream, outcome):
-        rule = rules.MALFORMED if symptom in (Symptom.ACCEPTS, Symptom.WAITS) else rules.VALUES
+
+
+def _require_like_reference(subject: Implementation, chunks: Sequence[bytes]) -> None:
+    """Run `differential` against the reference, on a library that gets these chunks."""
+    cuts = [*itertools.accumulate(map(len, chunks))]
+
+    def read(whole: Iterable[bytes]) -> ParseOutcome:
+        data = b"".join(whole)  # the check leaves out the frames with a known deviation
+        return subject.read(split(data, [cut for cut in cuts if cut < len(data)]))
+
+    baseline = reference_resp3 if subject.resp3 else reference
+    paired = baselines.paired(subject)
+    chunked = dataclasses.replace(paired, read=read, baselines=(baseline,), variants=())
+    stream = b"".join(chunks)
+    if classes.class_of(subject, stream) is InputClass.MALFORMED:
+        # A known deviation explains why a flaw passes, but `chunks` may still have reported it.
+        chunked = dataclasses.replace(chunked, deviations=())
+    try:
+        differential.check(stream, chunked)
+    except Violation as violation:
+        rule = rules.MALFORMED
+        symptom = Symptom.TOLERATES
+        if violation.broken is rules.VALUES and isinstance(violation.facts, Disagreement):
+            rule = rules.VALUES
+            symptom = violation.facts.symptom
         # Another symptom of one mistake often needs less. Corruption is the best one to show.
         key = symptom if symptom is Symptom.CHANGES_DATA else rule.name
-        raise rule.broken(Violation(symptom, key=key))
-
-
-def _symptom(subject: Implementation, stream: bytes, outcome: ParseOutcome) -> Symptom | None:
-    """Return None if a library reads the valid frames, and rejects a malformed one."""
-    frames = validity.frames_for(subject, stream)
-    for index, frame in enumerate(frames):
-        if not classes.is_valid_for(subject, frame):
-            return _of_malformed(frame, outcome, index)
-        if _is_excused(subject, frame):
-            return None
-        if index == len(outcome.frames):
-            if outcome.error is not None:
-                return Symptom.REJECTS
-            return Symptom.WITHHOLDS if frame.is_complete else None
-        if not frame.is_complete:
-            return Symptom.RETURNS_EARLY
-        if not _has_value(subject, frame, outcome.frames[index]):
-            is_silent = len(outcome.frames) == len(frames) and frames[-1].is_complete
-            is_silent &= not validity.may_reject(subject, frame)
-            return Symptom.CHANGES_DATA if is_silent else Symptom.MISREADS
-    has_surplus = len(outcome.frames) > len(frames) or outcome.error is not None
-    return Symptom.WRONG_END if has_surplus else None
-
-
-def _is_excused(subject: Implementation, frame: Message) -> bool:
-    units = scan(frame.data, resp3=subject.resp3)[:1]
-    known = (*deviations.USUAL, *baselines.paired(subject).deviations)
-    return any(deviation.applies(unit) for deviation in known for unit in units)
-
-
-def _has_value(subject: Implementation, frame: Message, value: Frame) -> bool:
-    # On a valid frame, the reference has no quirk.
-    specified = reference_resp3().read([frame.data]).frames
-    seen = view([value], subject.merges)
-    expected = view(specified, subject.merges)
-    return first_difference(seen, expected, scan(frame.data, resp3=True)[0]) is None
-
-
-def _of_malformed(frame: Message, outcome: ParseOutcome, index: int) -> Symptom | None:
-    if frame.flaw is None or not frame.nodes[-1].has_header:
-        return None  # parsers differ on it, or may read the line to its end
-    # A parser may wait for both bytes after a payload before it looks at them.
-    is_cut = frame.flaw is Flaw.MISSING_CRLF and not frame.data.endswith(b"\r\n")
-    has_ended = (frame.is_complete or frame.is_unclear) and not is_cut
-    if len(outcome.frames) > index:
-        is_null = has_negative_length(frame) and ("null", 0) in view(outcome.frames[index:])
-        return None if is_null else Symptom.ACCEPTS
-    return Symptom.WAITS if outcome.error is None and has_ended else None
+        raise rule.broken(Violation(symptom, key=key)) from None
 
 
 def has_negative_length(frame: Message) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.resp.checks import rules, validity
-from fuzzfarm.targets.resp.checks.differential import Disagreement
+from fuzzfarm.targets.resp.checks.differential import Disagreement, Symptom
 from fuzzfarm.targets.resp.checks.resource_bounds import Excess
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
 from fuzzfarm.targets.resp.explaining import classes, costs, judging, needs
@@ -43,7 +43,8 @@ def assess(failed: FailedCase) -> Assessment:
         return Assessment(input_class, rules.NEGATIVE_LENGTHS if is_negative else None)
     if rule is rules.VALUES and subject.is_exact:
         # A library that fails loudly, or on a whole type, does less harm than one that corrupts.
-        return Assessment(input_class, rule, isinstance(facts, Disagreement) and facts.is_silent)
+        corrupts = isinstance(facts, Disagreement) and facts.symptom is Symptom.CHANGES_DATA
+        return Assessment(input_class, rule, corrupts)
     return Assessment(input_class, rule)
 
 

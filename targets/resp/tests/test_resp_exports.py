@@ -37,8 +37,8 @@ PLANTED = [
 ]
 
 
-def without_last(text):
-    return text[:-1]
+def truncated(text):
+    return text[:20]
 
 
 def reference_parser():
@@ -74,7 +74,7 @@ def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path, mo
     module = own_resp3.__name__
     for code, changes in (
         (own_resp3.native, {"(": abs}),
-        (own_resp3.like_a_client, {"-": without_last}),
+        (own_resp3.like_a_client, {"-": truncated}),
     ):
         monkeypatch.setattr(own_resp3, "CHANGES", changes)
         source = first_findings.exported("resp", code, "")
