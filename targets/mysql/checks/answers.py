@@ -6,6 +6,7 @@ import array
 import dataclasses
 import datetime
 import decimal
+import enum
 import math
 from typing import Final
 
@@ -48,33 +49,51 @@ class Answer:
     """The message of that error."""
 
 
-def difference(expected: Answer, actual: Answer) -> str:
-    """Return a few words that name the part in which two answers differ, or "" if they match."""
+class Part(enum.StrEnum):
+    """The parts in which two answers can differ, as crash keys name them."""
+
+    CODE = "error code"
+    TEXT = "error text"
+    NAMES = "names"
+    TYPES = "types"
+    AFFECTED = "affected"
+    INSERT_ID = "insert id"
+    WARNINGS = "warnings"
+    TABLE = "rows where there are none, or none"
+    ROW_COUNT = "number of rows"
+    ROW_LENGTH = "number of values in a row"
+    VALUES = "values"
+
+    def of(self, answer: Answer) -> object:
+        """Return the field with this part, which is `rows` unless the part has its own."""
+        return getattr(answer, self.name.lower(), answer.rows)
+
+
+def difference(expected: Answer, actual: Answer) -> Part | None:
+    """Return the first part in which two answers differ, or None if they match."""
     if expected.code is not None or actual.code is not None:
-        for part in ("code", "text"):
-            if not _same(getattr(expected, part), getattr(actual, part)):
-                return f"error {part}"
-        return ""
-    for part in ("names", "types", "affected", "insert_id", "warnings"):
-        stated = getattr(actual, part)
-        if stated is not None and not _same(getattr(expected, part), stated):
-            return part.replace("_", " ")
+        parts = (Part.CODE, Part.TEXT)
+        return next((part for part in parts if not _same(part.of(expected), part.of(actual))), None)
+    for part in (Part.NAMES, Part.TYPES, Part.AFFECTED, Part.INSERT_ID, Part.WARNINGS):
+        stated = part.of(actual)
+        if stated is not None and not _same(part.of(expected), stated):
+            return part
     return _rows(expected.rows, actual.rows)
 
 
-def _rows(expected: object, actual: object) -> str:
+def _rows(expected: object, actual: object) -> Part | None:
     if isinstance(expected, _Anything):
-        return ""
+        return None
     if not isinstance(expected, tuple) or not isinstance(actual, tuple):
-        return "" if expected == actual else "rows where there are none, or none"
+        return None if expected == actual else Part.TABLE
     if len(expected) != len(actual):
-        return "number of rows"
+        return Part.ROW_COUNT
     for left, right in zip(expected, actual, strict=True):
         if isinstance(left, tuple) and isinstance(right, tuple) and len(left) != len(right):
-            return "number of values in a row"
+            return Part.ROW_LENGTH
         if not _same(left, right):
-            return "values"
-    return ""
+            return Part.VALUES
+    return None
 
 
 def wrong_cell(expected: Answer, actual: Answer) -> tuple[int, object, object]:

@@ -11,7 +11,7 @@ import re
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.mysql.checks import answers, expected_values, rules
-from fuzzfarm.targets.mysql.checks.answers import Answer
+from fuzzfarm.targets.mysql.checks.answers import Answer, Part
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers, keeps_protocol
 from fuzzfarm.targets.mysql.checks.servers.replaying import CHALLENGE, QUERY, QUERY_ATTRIBUTES
 from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
@@ -23,19 +23,18 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
 _WRONG: Final = {
-    "error code": "a wrong error code",
-    "error text": "a wrong error message",
-    "names": "wrong column names",
-    "types": "wrong column types",
-    "affected": "a wrong count of affected rows",
-    "insert id": "a wrong insert ID",
-    "warnings": "a wrong warning count",
-    "rows where there are none, or none": "unexpected rows or no result set",
-    "number of rows": "a wrong number of rows",
-    "number of values in a row": "a wrong number of values in a row",
-    "values": "wrong values",
+    Part.CODE: "a wrong error code",
+    Part.TEXT: "a wrong error message",
+    Part.NAMES: "wrong column names",
+    Part.TYPES: "wrong column types",
+    Part.AFFECTED: "a wrong count of affected rows",
+    Part.INSERT_ID: "a wrong insert ID",
+    Part.WARNINGS: "a wrong warning count",
+    Part.TABLE: "unexpected rows or no result set",
+    Part.ROW_COUNT: "a wrong number of rows",
+    Part.ROW_LENGTH: "a wrong number of values in a row",
+    Part.VALUES: "wrong values",
 }
-"""The wording for each result of `answers.difference`, which is part of a crash key."""
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
@@ -44,8 +43,7 @@ class WrongAnswer(NamedTuple):
 
     position: int
     """The number of earlier answers."""
-    part: str
-    """The result of `answers.difference`."""
+    part: Part
     wanted: Answer
 
 
@@ -98,7 +96,7 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             where = _where(what, options)
             column = _column(wanted, actual, what)
             raise Violation(
-                f"the client returns {_WRONG.get(what, what)}{column}",
+                f"the client returns {_WRONG[what]}{column}",
                 check=f"roundtrip: {where}",
                 expected=wanted,
                 actual=actual,
@@ -120,25 +118,25 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
         )
 
 
-def _where(what: str, options: Options) -> str:
+def _where(what: Part, options: Options) -> str:
     """Return the context that a difference depends on, for the name of the violation.
 
     Row counts depend on the command, values on the protocol and character set, and errors on
     neither.
     """
-    if what.startswith("error"):
+    if what in (Part.CODE, Part.TEXT):
         return "any command"
-    if what not in ("values", "names", "types", "warnings"):
+    if what not in (Part.VALUES, Part.NAMES, Part.TYPES, Part.WARNINGS):
         return options.command
     protocol = {"prepare": "binary", "raw": "raw"}.get(options.command, "text")
-    if what == "warnings" or options.charset in ("utf8mb4", "utf8mb3", "utf8"):
+    if what is Part.WARNINGS or options.charset in ("utf8mb4", "utf8mb3", "utf8"):
         return protocol
     return f"{protocol} in {options.charset}"
 
 
-def _column(wanted: Answer, actual: Answer, what: str) -> str:
+def _column(wanted: Answer, actual: Answer, what: Part) -> str:
     """For a difference in values, return a suffix with the column type and both Python types."""
-    if what != "values" or wanted.types is None:
+    if what is not Part.VALUES or wanted.types is None:
         return ""
     column, expected, got = answers.wrong_cell(wanted, actual)
     if column < 0:

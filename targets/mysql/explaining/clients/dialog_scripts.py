@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.mysql.checks import rules, scan
-from fuzzfarm.targets.mysql.checks.answers import ANYTHING, MALFORMED
+from fuzzfarm.targets.mysql.checks.answers import ANYTHING, MALFORMED, Part
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
 from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
 from fuzzfarm.targets.mysql.explaining import sources
@@ -33,13 +33,13 @@ from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 _CURSORS: Final = {"stream": "SSCursor", "early": "SSCursor", "dictionary": "DictCursor"}
 _PARTS: Final = {
-    "names": ("names", "tuple(column[0] for column in cursor.description)"),
-    "types": ("types", "tuple(column[1] for column in cursor.description)"),
-    "affected": ("affected", "cursor.rowcount"),
-    "insert id": ("insert_id", "cursor.lastrowid"),
-    "warnings": ("warnings", "cursor.warning_count"),
+    Part.NAMES: "tuple(column[0] for column in cursor.description)",
+    Part.TYPES: "tuple(column[1] for column in cursor.description)",
+    Part.AFFECTED: "cursor.rowcount",
+    Part.INSERT_ID: "cursor.lastrowid",
+    Part.WARNINGS: "cursor.warning_count",
 }
-"""The field of `Answer` and the expression for each part of an answer, except for its rows."""
+"""The expression for each part of an answer, except for its rows."""
 
 
 class _Turn(NamedTuple):
@@ -182,17 +182,17 @@ def _for_answer(
     last = turns[wrong.position].statements
     wanted = wrong.wanted
     if wanted.code is not None:
-        is_text = wrong.part == "error text"
+        is_text = wrong.part is Part.TEXT
         source = _source(wanted.text if is_text else wanted.code)
         test = [block("try:", *last), f"except {OWN_ERRORS} as error:"]
         test += [f"    assert error.args[{1 if is_text else 0}] == {source}", "else:"]
         test += ['    pytest.fail("no error is raised")']
         shown = _until_error(setting, [*last]) or last
-        part = wrong.part.removeprefix("error ")
+        part = "text" if is_text else "code"
         return f"the server's error with the {part} {source}", setting.script(shown, test)
-    field, call = _PARTS.get(wrong.part, ("rows", _rows(options)))
-    value = getattr(wanted, field)
-    if field == "rows":
+    call = _PARTS.get(wrong.part, _rows(options))
+    value: Any = wrong.part.of(wanted)
+    if wrong.part not in _PARTS:
         last = [statement for statement in last if statement != call]
         value = [*(value or ())]
     source = _source(value)

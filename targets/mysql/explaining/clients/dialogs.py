@@ -12,6 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.kit.reduction import shorter, smallest
 from fuzzfarm.targets.mysql.checks import expected_values, packets, roundtrip, rules, scan, split
+from fuzzfarm.targets.mysql.checks.answers import Part
 from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.checks.payload_cursor import Cursor
 from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
@@ -121,7 +122,7 @@ def _needs(dialog: Dialog, error: BaseException, *, is_valid: bool) -> Iterator[
         return
     facts = error.facts if isinstance(error, Violation) else None
     if isinstance(facts, WrongAnswer):
-        if facts.part != "values":
+        if facts.part is not Part.VALUES:
             yield f"an answer with a certain {facts.part} field"
     elif isinstance(error, Violation):
         yield f"a case in which {error.symptom}"

@@ -55,7 +55,8 @@ def check(data: bytes, _subject: object) -> None:
             except Exception as error:  # the `parse` check tests which errors are allowed
                 last = error
         # An incomplete reply causes a timeout on every call, which is correct.
-        if last is not None and "Timeout" not in type(last).__name__:
+        timeouts = (TimeoutError, importlib.import_module("redis").TimeoutError)
+        if last is not None and not isinstance(last, timeouts):
             raise Violation(
                 "pubsub: get_message() is stuck on one reply and repeats it on every call",
                 f"{last!r:.100}",
