@@ -163,6 +163,6 @@ async def after_cancelling(
         await client.ping()
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(cancelled(client), 0.1)
-        [reply] = await asyncio.gather(later(client), return_exceptions=True)
+        results = await asyncio.gather(later(client), return_exceptions=True)
         await client.connection_pool.disconnect()
-        return reply
+        return results[0]
