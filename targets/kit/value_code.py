@@ -55,7 +55,8 @@ def source_of(wanted: object, value: object, source: str, depth: int = MOST_DEPT
     if isinstance(wanted, bytes) and type(value) in (bytearray, memoryview):
         return source if value == wanted else ""
     if issubclass(type(value), type(wanted)) and type(value) is not bool:
-        return source if value == wanted else ""
+        # The `__eq__` of a subclass is code under test.
+        return source if type(wanted).__eq__(value, wanted) else ""
     if not depth or issubclass(type(value), BaseException):
         return ""
     inside = zip(parts(value), part_sources(value, source), strict=False)

@@ -13,7 +13,6 @@ from fuzzfarm.targets.kit.reader_scripts import (
     ReaderScripts,
 )
 from fuzzfarm.targets.kit.value_code import source_of
-from fuzzfarm.targets.mysql import offline
 from fuzzfarm.targets.mysql.checks import reading, rules
 from fuzzfarm.targets.mysql.explaining import sources, streams
 from fuzzfarm.targets.mysql.explaining.streams import FEW, PLAIN, Failure, Stream
@@ -21,6 +20,7 @@ from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
 from fuzzfarm.targets.mysql.inputs.framing import Packet
 from fuzzfarm.targets.mysql.interface import Parts
+from fuzzfarm.targets.mysql.subjects import offline
 from fuzzfarm.targets.mysql.subjects.shapes import PacketReader
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass

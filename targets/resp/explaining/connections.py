@@ -6,10 +6,10 @@ from typing import Final
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.library_helpers import with_helpers
-from fuzzfarm.targets.resp import offline
 from fuzzfarm.targets.resp.explaining import classes
 from fuzzfarm.targets.resp.explaining.libraries import REDIS_PY, parser_class
 from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, encode
+from fuzzfarm.targets.resp.subjects import offline
 from fuzzfarm.targets.resp.subjects.redis_py import pubsub
 from fuzzfarm.targets.resp.subjects.redis_py.async_clients import options_of
 from fuzzfarm.targets.resp.subjects.redis_py.cancel import Cancelled

@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.library_helpers import with_helpers
-from fuzzfarm.targets.resp import offline
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.parse import MAX_ERROR_TEXT
 from fuzzfarm.targets.resp.checks.representation import body_of
@@ -18,6 +17,7 @@ from fuzzfarm.targets.resp.explaining import classes, judging, value_sources, wo
 from fuzzfarm.targets.resp.explaining.value_sources import USUAL
 from fuzzfarm.targets.resp.explaining.wording import Finding
 from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.subjects import offline
 from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.library_helpers import with_helpers
-from fuzzfarm.targets.resp import offline
 from fuzzfarm.targets.resp.explaining.libraries import REDIS_PY, parser_class
+from fuzzfarm.targets.resp.subjects import offline
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.resp.subjects.redis_py.replies import Asked, Case, Difference, Loss

@@ -7,9 +7,9 @@ from typing import Final
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.library_helpers import with_helpers
-from fuzzfarm.targets.resp import offline
 from fuzzfarm.targets.resp.checks.serve import MAX_SENT, Request, Situation, Wanted
 from fuzzfarm.targets.resp.explaining import classes
+from fuzzfarm.targets.resp.subjects import offline
 from fuzzfarm.targets.resp.subjects.fakeredis import tcp_module
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.literals import literal

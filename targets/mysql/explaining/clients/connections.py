@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.library_helpers import with_helpers
-from fuzzfarm.targets.mysql import offline
 from fuzzfarm.targets.mysql.explaining import sources
+from fuzzfarm.targets.mysql.subjects import offline
 from fuzzfarm.targets.mysql.subjects.clients import known
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import Setting, indented
