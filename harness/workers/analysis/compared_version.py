@@ -7,6 +7,7 @@ of the pipes for requests and replies.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import hashlib
 import importlib
@@ -19,14 +20,16 @@ import pathlib
 import random
 import re
 import signal
+import sys
 import tempfile
 import traceback
 from collections.abc import Callable, Iterator, Sequence
+from types import CodeType, FrameType
 from typing import Any, Final
 
+from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.analysis import counted_work
-from fuzzfarm.harness.workers.analysis.work_meter import TooMuchWorkError, WorkMeter
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol.comparisons import (
     VALID,
@@ -46,6 +49,7 @@ from fuzzfarm.targets.kit import acceptance, transcripts, trial_cases
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.kit.trials import Trials
@@ -59,6 +63,84 @@ from fuzzfarm.targets.toolkit.program import outcomes
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.token_mutations import Words
+
+CALL: Final = 4
+"""The work of a function call. A line of the subject counts as 1, and takes about 0.2 µs."""
+
+
+class TooMuchWorkError(BaseException):
+    """An execution has exceeded its work. This is no Exception, so that the subject misses it."""
+
+
+@dataclasses.dataclass(slots=True)
+class Reading:
+    """The counts of one execution."""
+
+    most: float
+    work: int = 0
+    points: set[int] = dataclasses.field(default_factory=set)
+    """The indexes of the changed statements that ran."""
+    is_novel: bool = False
+
+
+class WorkMeter:
+    """The tracer of one process. Only the subject's own functions report their lines."""
+
+    def __init__(self, is_own: Callable[[object], bool], focus_file: str) -> None:
+        self._is_own = is_own
+        points = focus.read(focus_file).points if focus_file else ()
+        self._changed = focus.lines_by_function(points)
+        # Hashing a code object is slow. The entry keeps it alive, so that its ID stays its own.
+        self._tracers: dict[int, tuple[CodeType, Any]] = {}
+        self.reading = Reading(0)
+
+    def run(self, execute: Callable[[], object], most: float) -> None:
+        """Call a function, and leave its counts in `reading`. Raise TooMuchWorkError."""
+        self.reading = reading = Reading(most)
+        modules = len(sys.modules)
+        tracers = self._tracers
+
+        def called(frame: FrameType, _event: str, _argument: object) -> Any:
+            # The work of an import depends on cached files.
+            if len(sys.modules) == modules:
+                reading.work += CALL
+            known = tracers.get(id(frame.f_code))
+            return self._first_call(frame) if known is None else known[1]
+
+        sys.settrace(called)
+        try:
+            execute()
+        finally:
+            sys.settrace(None)
+
+    def _first_call(self, frame: FrameType) -> Any:
+        code = frame.f_code
+        tracer = None
+        if code.co_name != "<module>" and not code.co_filename.startswith("<"):
+            changed = self._changed.get((os.path.realpath(code.co_filename), focus.scope_of(code)))
+            if changed or self._is_own(frame.f_globals.get("__name__")):
+                tracer = self._line_tracer(changed or {})
+        self._tracers[id(code)] = code, tracer
+        return tracer
+
+    def _line_tracer(self, changed: dict[int, list[int]]) -> Any:
+        seen: set[int] = set()
+
+        def stepped(frame: FrameType, event: str, _argument: object) -> Any:
+            reading = self.reading
+            reading.work += 1
+            line = frame.f_lineno
+            if line not in seen:
+                seen.add(line)
+                reading.is_novel = True
+            if line in changed and event == "line":
+                reading.points.update(changed[line])
+            if reading.work > reading.most:
+                raise TooMuchWorkError
+            return stepped
+
+        return stepped
+
 
 MUTATIONS: Final = 600
 """The number of inputs from which a target derives valid ones."""
@@ -214,19 +296,19 @@ class _Version:
         """Return the simplest claim that fails in the same way, and the work of finding it."""
         claim = _claim_in(key)
         first = self._judged(claim)
-        work = first.work
-        tried = {claim}
-        candidates = iter(self._wide.smaller_claims(claim))
-        most = REDUCING_WORK * self._wide.work_factor
-        while work < most and not self.has_hung and (candidate := next(candidates, None)):
-            if candidate not in tried:
-                tried.add(candidate)
-                verdict = self._judged(candidate)
-                work += verdict.work
-                if verdict.failure and verdict.rule == first.rule:
-                    claim = candidate
-                    candidates = iter(self._wide.smaller_claims(claim))
-        return key_of(claim.check, claim.encode()), work
+        costs = [first.work]
+
+        def fails(candidate: Claim) -> bool:
+            verdict = self._judged(candidate)
+            costs.append(verdict.work)
+            return bool(verdict.failure) and verdict.rule == first.rule
+
+        def cost(_candidate: Claim) -> float:
+            return math.inf if self.has_hung else costs[-1]
+
+        budget = REDUCING_WORK * self._wide.work_factor - cost(claim)
+        claim = smallest(claim, self._wide.smaller_claims, fails, budget, cost)
+        return key_of(claim.check, claim.encode()), sum(costs)
 
     def _mutations(self, name: str) -> Iterator[bytes]:
         small = [data for data in self._pool if len(data) <= trial_cases.MOST_BYTES]
