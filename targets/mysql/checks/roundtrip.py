@@ -11,7 +11,7 @@ import re
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.mysql.checks import answers, expected_values, rules
-from fuzzfarm.targets.mysql.checks.answers import Answer
+from fuzzfarm.targets.mysql.checks.answers import Answer, Part
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers, keeps_protocol
 from fuzzfarm.targets.mysql.checks.servers.replaying import CHALLENGE, QUERY, QUERY_ATTRIBUTES
 from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
@@ -23,19 +23,18 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
 _WRONG: Final = {
-    "error code": "a wrong error code",
-    "error text": "a wrong error message",
-    "names": "wrong column names",
-    "types": "wrong column types",
-    "affected": "a wrong count of affected rows",
-    "insert id": "a wrong insert ID",
-    "warnings": "a wrong warning count",
-    "rows where there are none, or none": "unexpected rows or no result set",
-    "number of rows": "a wrong number of rows",
-    "number of values in a row": "a wrong number of values in a row",
-    "values": "wrong values",
+    Part.CODE: "a wrong error code",
+    Part.TEXT: "a wrong error message",
+    Part.NAMES: "wrong column names",
+    Part.TYPES: "wrong column types",
+    Part.AFFECTED: "a wrong count of affected rows",
+    Part.INSERT_ID: "a wrong insert ID",
+    Part.WARNINGS: "a wrong warning count",
+    Part.TABLE: "unexpected rows or no result set",
+    Part.ROW_COUNT: "a wrong number of rows",
+    Part.ROW_LENGTH: "a wrong number of values in a row",
+    Part.VALUES: "wrong values",
 }
-"""The wording for each result of `answers.difference`, which is part of a crash key."""
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
@@ -44,8 +43,7 @@ class WrongAnswer(NamedTuple):
 
     position: int
     """The number of earlier answers."""
-    part: str
-    """The result of `answers.difference`."""
+    part: Part
     wanted: Answer
 
 
@@ -84,8 +82,9 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
         if index >= len(got):
             if expected.settled:
                 raise Violation(
-                    f"roundtrip: {command}: a valid reply is rejected with {outcome.error}",
+                    f"a valid reply is rejected with {outcome.error}",
                     f"after {index} of {len(expected.answers)} answers",
+                    check=f"roundtrip: {command}",
                     key=f"roundtrip: {command}: a valid reply is refused with {outcome.error}",
                 )
             return
@@ -97,7 +96,8 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             where = _where(what, options)
             column = _column(wanted, actual, what)
             raise Violation(
-                f"roundtrip: {where}: the client returns {_WRONG.get(what, what)}{column}",
+                f"the client returns {_WRONG[what]}{column}",
+                check=f"roundtrip: {where}",
                 expected=wanted,
                 actual=actual,
                 key=f"roundtrip: {where}: {what}{column} differ",
@@ -105,36 +105,38 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
             )
     if expected.settled and len(got) > len(expected.answers):
         raise Violation(
-            f"roundtrip: {command}: the client returns more results than the server sent",
+            "the client returns more results than the server sent",
             str(got[-1])[:200],
+            check=f"roundtrip: {command}",
             key=f"roundtrip: {command}: an answer to nothing",
         )
     if expected.settled and outcome.error is not None:
         raise Violation(
-            f"roundtrip: {command}: a valid exchange ends with {outcome.error}",
+            f"a valid exchange ends with {outcome.error}",
+            check=f"roundtrip: {command}",
             key=f"roundtrip: {command}: a valid dialog ends with {outcome.error}",
         )
 
 
-def _where(what: str, options: Options) -> str:
+def _where(what: Part, options: Options) -> str:
     """Return the context that a difference depends on, for the name of the violation.
 
     Row counts depend on the command, values on the protocol and character set, and errors on
     neither.
     """
-    if what.startswith("error"):
+    if what in (Part.CODE, Part.TEXT):
         return "any command"
-    if what not in ("values", "names", "types", "warnings"):
+    if what not in (Part.VALUES, Part.NAMES, Part.TYPES, Part.WARNINGS):
         return options.command
     protocol = {"prepare": "binary", "raw": "raw"}.get(options.command, "text")
-    if what == "warnings" or options.charset in ("utf8mb4", "utf8mb3", "utf8"):
+    if what is Part.WARNINGS or options.charset in ("utf8mb4", "utf8mb3", "utf8"):
         return protocol
     return f"{protocol} in {options.charset}"
 
 
-def _column(wanted: Answer, actual: Answer, what: str) -> str:
+def _column(wanted: Answer, actual: Answer, what: Part) -> str:
     """For a difference in values, return a suffix with the column type and both Python types."""
-    if what != "values" or wanted.types is None:
+    if what is not Part.VALUES or wanted.types is None:
         return ""
     column, expected, got = answers.wrong_cell(wanted, actual)
     if column < 0:
@@ -149,7 +151,8 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
     found = reader.feed(sent)
     if not found:
         raise Violation(
-            "roundtrip: the client sends no complete packet, not even its login",
+            "the client sends no complete packet, not even its login",
+            check="roundtrip",
             key="roundtrip: the client sends nothing",
         )
     flags = _require_login(found[0].payload, dialog.options)
@@ -160,11 +163,12 @@ def _require_sent(sent: bytes, dialog: Dialog, *, executed: bool) -> None:
             _require_execute(packet.payload, values, attributes=attributes)
         elif packet.payload[:1] == bytes([QUERY]) and attributes and not _counts(packet.payload):
             raise Violation(
-                "roundtrip: a query lacks its attribute count",
+                "a query lacks its attribute count",
+                check="roundtrip",
                 key="roundtrip: query without the number of its attributes",
             )
     if sent and sum(len(packet.payload) + 4 for packet in found) != len(sent):
-        raise Violation("roundtrip: the last packet that the client sends is cut short")
+        raise Violation("the last packet that the client sends is cut short", check="roundtrip")
 
 
 def _counts(query: bytes) -> bool:
@@ -176,7 +180,7 @@ def _require_login(payload: bytes, options: Options) -> int:
     try:
         login = handshake.parse_response(payload)
     except packets.ProtocolError as error:
-        raise Violation(f"roundtrip: login malformed: {error}") from None
+        raise Violation(f"login malformed: {error}", check="roundtrip") from None
     who = user(options)
     plugin = login.plugin or b"mysql_native_password"
     attributes = dict(login.attributes)
@@ -197,7 +201,8 @@ def _require_login(payload: bytes, options: Options) -> int:
     ):
         if wanted != got:
             raise Violation(
-                f"roundtrip: the login has the wrong {what}",
+                f"the login has the wrong {what}",
+                check="roundtrip",
                 expected=wanted,
                 actual=got,
                 key=f"roundtrip: login with another {what}",
@@ -209,11 +214,12 @@ def _require_execute(payload: bytes, values: tuple[object, ...], *, attributes: 
     try:
         got = statements.parse_execute(payload, len(values), attributes=attributes)
     except packets.ProtocolError as error:
-        raise Violation(f"roundtrip: execute malformed: {error}") from None
+        raise Violation(f"execute malformed: {error}", check="roundtrip") from None
     for wanted, found in zip(values, got, strict=True):
         if not answers.same(*_sent(wanted, found)):
             raise Violation(
-                f"roundtrip: a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                f"a parameter ({answers.kind(wanted)}) is sent with the wrong value",
+                check="roundtrip",
                 expected=wanted,
                 actual=found,
                 key=f"roundtrip: parameter differs: {answers.kind(wanted)}",
