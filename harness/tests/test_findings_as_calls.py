@@ -228,3 +228,16 @@ def test_the_finding_of_an_adapter_can_be_pasted_and_its_test_gives_the_verdict(
     assert pytest_code(test, farm.project) == 0
     adapter.write_text(FIXED.replace("(sql)", "(sql, dialect)"))
     assert pytest_code(test, farm.project) == 1
+
+
+@pytest.mark.integration
+def test_a_session_with_a_helper_can_be_pasted_into_a_python_without_fuzzfarm(tmp_path):
+    farm = project_in(tmp_path, RESOLVER)
+    farm.fuzz("run", "resp:parse@redis-py", "--executions", "300", "--jobs", "1", "--seed", "1")
+    sessions = (session_in(farm.triage("show", crash).stdout) for crash in farm.crashes)
+    found, *rest = next(lines for lines in sessions if "from fuzzfarm" in "".join(lines))
+    importing = next(line for line in rest if line.startswith("from fuzzfarm"))
+
+    # Without `site`, the interpreter has none of the installed packages.
+    command = [sys.executable, "-S", "-c", f"{found}\n{importing}"]
+    assert subprocess.run(command, cwd=farm.project, check=False).returncode == 0

@@ -26,12 +26,15 @@ from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.fingerprint_line import printable
+from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.output.presentation import locations
 from fuzzfarm.harness.output.presentation.suspects import suspects
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences
 from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
@@ -104,7 +107,8 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     if demonstration and demonstration.session and demonstration.language:
         reproducer = _masked(program_reproducer(demonstration.session))
     elif demonstration and demonstration.session:
-        reproducer = _masked(session_reproducer(demonstration.session))
+        local = [] if root else _finding_the_farm(demonstration.session)
+        reproducer = _masked(session_reproducer([*local, *demonstration.session]))
     else:
         reproducer = _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
@@ -276,6 +280,14 @@ def worded_certainty(crash: Crash) -> tuple[Certainty, str]:
     if crash.kind in ("exception", "death") and not front_ends.named(crash.target).generates_calls:
         return Certainty.FAILED, f"a bug in {package}: {event}"
     return Certainty.FAILED, f"found in {package}: {event}"
+
+
+def _finding_the_farm(session: Sequence[Step]) -> list[Step]:
+    """Return the step with which the project's Python finds a helper of the installed tool."""
+    needs_farm = any(step.code.startswith(f"from {OURS}") for step in session)
+    if not needs_farm or pathlib.Path(early_start.ROOT).is_relative_to(project_root()):
+        return []
+    return [Step(f"import sys; sys.path.append({early_start.ROOT!r})")]
 
 
 def session_reproducer(session: Sequence[Step]) -> Reproducer:
