@@ -63,6 +63,13 @@ class Binding:
         self, function: Callable[..., Any], values: Mapping[str, object], *leading: object
     ) -> functools.partial[Any]:
         """Return the call of a function. A role without a value gets no argument."""
+        arguments, keywords = self.arguments(values, *leading)
+        return functools.partial(function, *arguments, **keywords)
+
+    def arguments(
+        self, values: Mapping[str, object], *leading: object
+    ) -> tuple[list[object], dict[str, object]]:
+        """Return the positional arguments and the keywords of that call."""
         arguments = list(leading)
         keywords = {}
         for role, parameter in self.assigned:
@@ -72,7 +79,7 @@ class Binding:
                 arguments.append(values[role])
             else:
                 keywords[parameter.name] = values[role]
-        return functools.partial(function, *arguments, **keywords)
+        return arguments, keywords
 
     def __str__(self) -> str:
         """Return the roles in the order of their parameters, for the name of a shape."""

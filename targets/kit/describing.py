@@ -125,11 +125,12 @@ def _declarations(
     The selection's options replace the project's settings.
     """
     kind = load(f"fuzzfarm.targets.{target}.interface:Features")
-    traits = tuple(load(f"fuzzfarm.targets.{target}.interface:Trait"))
+    interface = sys.modules[kind.__module__]
+    traits = (*interface.Trait, *getattr(interface, "OPERATION_TRAITS", ()))
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
     common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
-    operations = getattr(sys.modules[kind.__module__], "OPERATIONS", ())
+    operations = getattr(interface, "OPERATIONS", ())
     if operations and not is_program:
         common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
     entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)

@@ -74,7 +74,10 @@ class LifeCycle:
     def with_path(self, make: Callable[..., object], folder: pathlib.Path) -> Callable[..., object]:
         """Return the call that makes an instance whose data are in a folder."""
         path = folder / FILE_NAME if self.location is Location.FILE else folder
-        value = path if self.takes_path_object else str(path)
+        return self.given(make, path if self.takes_path_object else str(path))
+
+    def given(self, make: Callable[..., object], value: object) -> functools.partial[object]:
+        """Return the call that has a value in the place of the path."""
         assert self.parameter is not None, "only a subject with a location gets a folder"
         if self.parameter.kind is self.parameter.POSITIONAL_ONLY:
             return functools.partial(make, value)

@@ -17,10 +17,6 @@ from fuzzfarm.targets.toolkit.source_lines import LastLine, Part, SourceLine
 
 MOST_LINES: Final = 40
 """The number of lines beyond which the body of a test is no short form."""
-_IMPORTS: Final = (
-    *(f"import {name}" for name in ("asyncio", "contextlib", "math", "selectors", "time")),
-    "from freezegun import freeze_time",
-)
 VIRTUAL_TIME: Final = """\
 class VirtualTime(selectors.DefaultSelector):
     now = 5000.0
@@ -114,7 +110,7 @@ class Story:
         modules = [f"import {place.module}" for place in self.clock.places]
         modules += (f"import {name.partition('.')[0]}" for name, _ in self.clock.more)
         return Script(
-            imports=(*self.imports, *_IMPORTS, *modules),
+            imports=(*self.imports, "from freezegun import freeze_time", *modules),
             definitions=(*self.definitions, self.virtual_time),
             session=self._session(),
             test=test,

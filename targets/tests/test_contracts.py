@@ -212,9 +212,10 @@ def test_rules_need_real_settings_and_the_manual_lists_each_trait(target):
     keys = {name.replace("_", "-") for name in interface.Features.__dataclass_fields__}
     table = vars(importlib.import_module(f"fuzzfarm.targets.{target}.checks.rules")).values()
     needs = {need for rule in table if isinstance(rule, rules.Rule) for need in rule.needs}
+    traits = {*interface.Trait, *getattr(interface, "OPERATION_TRAITS", ())}
     assert needs
-    assert {need.partition(":")[0] for need in needs} <= keys | set(interface.Trait)
-    assert [trait for trait in interface.Trait if f"`{trait}`" not in MANUAL.read_text()] == []
+    assert {need.partition(":")[0] for need in needs} <= keys | traits
+    assert [trait for trait in traits if f"`{trait}`" not in MANUAL.read_text()] == []
 
 
 def test_sqlite_compiles_every_standard_statement():

@@ -25,7 +25,8 @@ WORDS = {
 @pytest.mark.parametrize("target", WORDS)
 def test_no_word_is_added_or_removed(target):
     interface = importlib.import_module(f"fuzzfarm.targets.{target}.interface")
-    words = [f"trait {trait}" for trait in interface.Trait]
+    traits = (*interface.Trait, *getattr(interface, "OPERATION_TRAITS", ()))
+    words = [f"trait {trait}" for trait in traits]
     for field in dataclasses.fields(interface.Features):
         words += (f"{field.name} {word}" for word in ("", *field.metadata.get("choices", ())))
     assert (len(words), zlib.crc32("\n".join(sorted(words)).encode())) == WORDS[target]

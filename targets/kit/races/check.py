@@ -13,6 +13,7 @@ from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Contest, Plan
 from fuzzfarm.targets.kit.races.playing import UNCOMPARED, Raised
 from fuzzfarm.targets.toolkit import notes, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Returns
 
 
 def check(contest: Contest, plan: Plan) -> None:
@@ -31,8 +32,9 @@ def check(contest: Contest, plan: Plan) -> None:
         if not race.played.course.stuck:
             outcome = shown_outcome(race.played.outcomes[position])
             stories.add("the end", f"{_spelled(race, operation)} {outcome}")
+    owed = Returns(tuple(race.allowed), wording="the outcome of some serial order")
     violation = Violation(
-        f"concurrent: {summary(race)}", "; ".join(course), key=race.key, facts=race
+        summary(race), "; ".join(course), key=race.key, check="concurrent", owed=owed, facts=race
     )
     if race.played.course.stuck:
         raise oracle.NO_DEADLOCK.broken(violation)

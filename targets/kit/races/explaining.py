@@ -4,24 +4,21 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import check, playing, snippets
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Operations
-from fuzzfarm.targets.kit.races.playing import (
-    UNCOMPARED,
-    Outcomes,
-    Raised,
-)
+from fuzzfarm.targets.kit.races.playing import UNCOMPARED, Raised
 from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.kit.story_scripts import is_expression
+from fuzzfarm.targets.kit.value_code import class_name
+from fuzzfarm.targets.kit.writing import is_expression
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
-from fuzzfarm.targets.toolkit.scripts import Script, Step, indented
+from fuzzfarm.targets.toolkit.scripts import Script, Step, block, indented
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 _MOST_STEPS: Final = 5000
@@ -139,6 +136,7 @@ class _Writer:
         self._race = race
         self._scripting = scripting
         self._course = race.played.course
+        self._imports = [snippets.IMPORT]
         self._is_asynchronous = race.contest.is_asynchronous
         self._positions = () if self._course.stuck else _evidence(race)
         self._earlier = [
@@ -167,7 +165,7 @@ class _Writer:
             body = self._for_each_step(test.test)
         return dataclasses.replace(
             session,
-            imports=(*session.imports, *snippets.IMPORTS),
+            imports=(*session.imports, *self._imports),
             definitions=(*session.definitions, *helpers),
             test=body,
         )
@@ -180,13 +178,21 @@ class _Writer:
             return []
         *before, call = lines
         if isinstance(result, Exception) and is_suppressed:
-            last = Step("\n".join(["with contextlib.suppress(Exception):", *indented([call])]))
+            last = Step(_suppressing(self._names([type(result)]), call))
         elif isinstance(result, Exception):
             last = Step(call, of_exception(result))
         else:
             is_shown = is_expression(call) and (result is not None or not is_suppressed)
             last = Step(call, of_value(result) if is_shown else "")
         return [*map(Step, before), last]
+
+    def _names(self, kinds: Iterable[type]) -> str:
+        return ", ".join(dict.fromkeys(class_name(kind, self._imports) for kind in kinds))
+
+    def _serial_errors(self, position: int) -> str:
+        """Return the exceptions that a call raises in some serial order. Any other fails a test."""
+        outcomes = (order[position] for order in self._race.allowed)
+        return self._names(outcome.kind for outcome in outcomes if isinstance(outcome, Raised))
 
     def _callers(self) -> _Callers:
         statements = []
@@ -204,13 +210,20 @@ class _Writer:
                 callers.append(f"{name}()" if self._is_asynchronous else name)
         return _Callers(statements, callers)
 
-    def _gathering(self, outcomes: Sequence[Outcomes]) -> str:
-        """Return the call of both tasks. One that raises in any of `outcomes` returns the name."""
-        tasks = []
-        for position, task in enumerate(self._callers().expressions):
-            may_raise = any(isinstance(order[position], Raised) for order in outcomes)
-            tasks.append(f"outcome({task})" if may_raise else task)
-        return f"asyncio.gather({', '.join(tasks)})"
+    def _racing(self) -> str:
+        """Return the call of both callers. One that may raise returns the name of its exception."""
+        callers = []
+        for position, caller in enumerate(self._callers().expressions):
+            errors = self._serial_errors(position)
+            if not errors:
+                callers.append(caller)
+            elif self._is_asynchronous:
+                callers.append(f"outcome({caller}, {errors})")
+            else:
+                callers.append(f"lambda: outcome({caller}, {errors})")
+        if self._is_asynchronous:
+            return f"asyncio.gather({', '.join(callers)})"
+        return f"race({', '.join(callers)}, step)"
 
     def _session(self) -> list[Step]:
         results = self._race.played.results
@@ -235,7 +248,7 @@ class _Writer:
 
     def _session_of_tasks(self) -> list[Step]:
         """Return the steps of a coroutine, whose result is that of the last one."""
-        gathering = f"await {self._gathering(())}"
+        gathering = f"await {self._racing()}"
         if self._course.stuck:
             return [Step(gathering, "(no answer)")]
         if self._race.raised_by in (0, 1):
@@ -243,7 +256,10 @@ class _Writer:
         outcomes = self._race.played.outcomes
         if len(self._operations) == _RACING and UNCOMPARED not in outcomes[:_RACING]:
             results = of_value([*map(_value, outcomes[:_RACING])])
-            return [Step(f"await {self._gathering([outcomes])}", results)]
+            return [Step(gathering, results)]
+        if (position := self._race.raised_by) is not None:
+            lines = [*self._collecting(position), *self._lines[position]]
+            return self._steps(lines, self._race.played.results[position])
         shown = [_value(outcomes[position]) for position in self._positions]
         names = ", ".join(f"results[{self._index(position)}]" for position in self._positions)
         result = of_value(shown[0] if len(shown) == 1 else tuple(shown))
@@ -256,51 +272,50 @@ class _Writer:
         # Of the later calls, only those that show the race add their outcomes.
         return _RACING + sum(_RACING <= earlier < position for earlier in self._positions)
 
-    def _collecting(self) -> list[str]:
+    def _collecting(self, end: int | None = None) -> list[str]:
         """Return the statements that make the calls, and put their outcomes into `results`."""
-        if self._is_asynchronous:
-            statements = [f"results = await {self._gathering(self._all_outcomes)}"]
-        else:
-            statements = [f"results = race({', '.join(self._callers().expressions)}, step)"]
-        for position, lines in enumerate(self._lines[_RACING:], _RACING):
+        awaiting = "await " if self._is_asynchronous else ""
+        statements = [f"results = {awaiting}{self._racing()}"]
+        for position, lines in enumerate(self._lines[_RACING:end], _RACING):
             if self._operations[position].name in (WAIT, REOPEN) or not lines:
                 statements += lines
                 continue
             *before, call = lines
             is_evidence = position in self._positions
-            if is_evidence:
+            errors = self._serial_errors(position)
+            if is_evidence and is_expression(call):
                 call = f"results.append({call})"
-            if any(isinstance(order[position], Raised) for order in self._all_outcomes):
-                call = _catching(call, keeps_error=is_evidence)
+            if errors and is_evidence:
+                handler = block(
+                    f"except ({errors},) as error:", "results.append(type(error).__name__)"
+                )
+                call = f"{block('try:', call)}\n{handler}"
+            elif errors:
+                call = _suppressing(errors, call)
             statements += (*before, call)
         return statements
-
-    @property
-    def _all_outcomes(self) -> list[Outcomes]:
-        return [*self._race.allowed, *filter(None, [self._race.played.outcomes])]
 
     def _check(self) -> list[str]:
         statements = self._callers().statements
         if self._course.stuck and self._is_asynchronous:
-            gathering = self._gathering(self._race.allowed)
-            return [*statements, f"await asyncio.wait_for({gathering}, {snippets.PATIENCE_S})"]
+            return [*statements, f"await asyncio.wait_for({self._racing()}, {snippets.PATIENCE_S})"]
         if self._course.stuck:
             return [*statements, *self._collecting(), f'assert "{snippets.STUCK}" not in results']
         is_closed = any(operation.name == "close" for operation in self._operations)
         closing = [] if is_closed else self._scripting.closing()
-        return [*statements, *self._collecting(), *closing, f"assert {self._demand()}"]
+        statements += (*self._collecting(), *closing)
+        if self._race.raised_by is not None:  # that exception fails the test by itself
+            return statements
+        return [*statements, f"assert {self._demand()}"]
 
     def _demand(self) -> str:
         race = self._race
-        if (position := race.raised_by) is not None:
-            name = literal(_value(race.played.outcomes[position]))
-            return f"results[{self._index(position)}] != {name}"
         terms = []
         columns = []
         for position in self._positions:
             term = f"results[{self._index(position)}]"
             column = [order[position] for order in race.allowed]
-            seen = [order[position] for order in self._all_outcomes]
+            seen = [*column, race.played.outcomes[position]]
             if UNCOMPARED in seen:  # only whether it raises an exception can be compared
                 error = next((outcome for outcome in seen if isinstance(outcome, Raised)), None)
                 term += f" == {literal(_value(error))}"
@@ -319,17 +334,13 @@ class _Writer:
         if any("tmp_path" in statement for statement in body):  # each attempt needs empty files
             parameters += ", tmp_path"
             arguments += ", pathlib.Path(tempfile.mkdtemp(dir=tmp_path))"
-        attempt = "\n".join([f"def attempt({parameters}):", *indented(body)])
+        attempt = block(f"def attempt({parameters}):", *body)
         loop = [f"attempt({arguments})", "if step >= race.steps:", "    break"]
         return [attempt, "", f"for step in range({_MOST_STEPS}):", *indented(loop)]
 
 
-def _catching(statement: str, *, keeps_error: bool) -> str:
-    """Return a statement within `try`. With `keeps_error`, an exception's name is its result."""
-    handler = ["except Exception:", "    pass"]
-    if keeps_error:
-        handler = ["except Exception as error:", "    results.append(type(error).__name__)"]
-    return "\n".join(["try:", *indented([statement]), *handler])
+def _suppressing(errors: str, statement: str) -> str:
+    return block(f"with contextlib.suppress({errors}):", statement)
 
 
 def _value(outcome: object) -> object:

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance
-from fuzzfarm.targets.kit.operations import Operation, replaced
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.reduction import replaced
 from fuzzfarm.targets.kit.timeline import Timeline
 
 Operations = tuple[Operation, ...]

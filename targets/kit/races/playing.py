@@ -10,7 +10,7 @@ import inspect
 import itertools
 import threading
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import threads
@@ -31,10 +31,13 @@ UNCOMPARED: Final = ...
 _PLAIN: Final = (type(None), bool, int, float, str, bytes)
 
 
-class Raised(NamedTuple):
+@dataclasses.dataclass(frozen=True, slots=True)
+class Raised:
     """The outcome of a call that has raised an exception of this class."""
 
     name: str
+    kind: type = dataclasses.field(compare=False)
+    """The class, which a factory may define anew for each instance."""
 
 
 Outcomes = tuple[object, ...]
@@ -193,7 +196,7 @@ class _Game:
         result = self.played.results.get(position)
         operation = self.operations[position]
         if position in self.failed:
-            return Raised(type(result).__name__)
+            return Raised(type(result).__name__, type(result))
         # Other objects may compare by identity, and each run has its own instance.
         is_compared = operation.name in self.contest.compared and type(result) in _PLAIN
         return result if is_compared else UNCOMPARED

@@ -8,31 +8,28 @@ from fuzzfarm.targets.kit.races.interleavings import Spot
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import indented
 
-IMPORTS: Final = (
-    *(f"import {name}" for name in ("dis", "itertools", "sys", "threading")),
-    "from concurrent import futures",
-)
+IMPORT: Final = "from concurrent import futures"
 PATIENCE_S: Final = 5
 STUCK: Final = "deadlock"
 SECOND_RESULT: Final = "other[0].result()"
 
 _OPCODES: Final = "(lambda: sys._getframe())().f_trace_opcodes = True  # for Python 3.12"
 _OUTCOME: Final = """\
-def outcome(call):
+def outcome(call, *errors):
     try:
         return call()
-    except Exception as error:
+    except errors as error:  # the call also raises these without a race
         return type(error).__name__"""
 _AWAITED_OUTCOME: Final = """\
-async def outcome(call):
+async def outcome(call, *errors):
     try:
         return await call
-    except Exception as error:
+    except errors as error:  # the call also raises these without a race
         return type(error).__name__"""
 _RACE: Final = '''\
 def race(first, second, step):
     """Pause the first call at this step, and run the second until it ends or blocks."""
-    results, steps = ["{stuck}", "{stuck}"], itertools.count()
+    results, errors, steps = ["{stuck}", "{stuck}"], [], itertools.count()
 
     def pause(frame, event, _):
         package = frame.f_globals.get("__name__", "").partition(".")[0]
@@ -47,7 +44,10 @@ def race(first, second, step):
 
     def run(index, call, tracer):
         sys.settrace(tracer)
-        results[index] = outcome(call)
+        try:
+            results[index] = call()
+        except BaseException as error:  # the test's own thread raises it again
+            errors.append(error)
         sys.settrace(None)
 
     {opcodes}
@@ -57,6 +57,8 @@ def race(first, second, step):
         if thread.ident is None:
             thread.start()
         thread.join({patience})
+    if errors:
+        raise errors[0]
     race.steps = next(steps)
     return results'''
 

@@ -14,11 +14,12 @@ from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SHARED_PREFIX
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import KEEPS, WRONG
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
+from fuzzfarm.targets.kv.checks.operation_table import TABLE, Parameter, arguments_of
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of, renamed, unfolded
-from fuzzfarm.targets.kv.inputs.histories import FORMAT, SETTINGS
+from fuzzfarm.targets.kv.inputs.histories import FORMAT, SETTINGS, Demand
 from fuzzfarm.targets.kv.interface import REOPENINGS, Aliases
 from fuzzfarm.targets.kv.subjects.code import with_limit
-from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _LONGEST_WAIT_S: Final = 100_000
@@ -44,23 +45,23 @@ def check(data: bytes, subject: OwnStore) -> None:
         if demand is None:
             for name, arguments in unfolded(story):
                 if name != "close":
-                    getattr(steps, name)(*arguments)
+                    steps.take(name, *arguments)
             steps.finish()
         else:
-            _judge_last(steps, story, demand)
+            _judge_last(steps, story, Demand(demand))
     finally:
         steps.abandon()
 
 
-def _judge_last(steps: StoreSteps, story: Sequence[Loop], demand: str) -> None:
+def _judge_last(steps: StoreSteps, story: Sequence[Loop], demand: Demand) -> None:
     for operation in unfolded(story[:-1]):
         steps.attempt(operation)
     try:
         for name, arguments in unfolded(story[-1:]):
-            getattr(steps, name)(*arguments)
+            steps.take(name, *arguments)
     except Violation as violation:
         is_wrong_value = violation.oracle in (WRONG, KEEPS)
-        if demand == "right-answer" or (demand == "no-wrong-value" and is_wrong_value):
+        if demand is Demand.RIGHT_ANSWER or (demand is Demand.NO_WRONG_VALUE and is_wrong_value):
             raise
 
 
@@ -72,7 +73,6 @@ def setting(operations: Sequence[Operation], wanted: str) -> Any:
 def variant(subject: OwnStore, operations: Sequence[Operation], *, is_strict: bool) -> OwnStore:
     """Return the store with the methods and the limit that a history asks for."""
     found = subject.aliases.get(Aliases[setting(operations, "methods") or "NONE"], subject)
-    assert isinstance(found, OwnStore), "it is a variant of the subject"
     if limit := setting(operations, "limit"):
         found = with_limit(found, limit)
     return dataclasses.replace(found, is_strict=True) if is_strict else found
@@ -85,7 +85,7 @@ def playable(
     offered = {*subject.operations, "wait", "close", *REOPENINGS * reopens}
     if subject.features.buffered and "commit" not in offered:
         offered.discard("reopen_unclosed")
-    if subject.shape.has_wall_clock:
+    if not (subject.is_program or subject.shape.is_given_clock):
         offered.add("clock_back")
     # Many writes of one key may evict others from a ring buffer, which only the base can rule out.
     loops = ("fill", "repeat") if subject.is_strict else ("fill",)
@@ -111,25 +111,29 @@ def playable(
 
 
 def _fitted(subject: OwnStore, operation: Operation) -> Operation:
+    if operation.name == "wait":
+        (seconds,) = operation.arguments
+        if subject.is_asynchronous or subject.runs_timers or subject.is_program:
+            seconds = min(seconds, _LONGEST_WAIT_WITH_TIMERS_S)
+        elif not subject.is_strict:
+            seconds = min(seconds, _LONGEST_WAIT_S)
+        return Operation("wait", (seconds,))
+    if operation.name not in TABLE:
+        return operation
+    shape = subject.shape
     prefix = "" if subject.is_private else SHARED_PREFIX
     unusual = {*keys_of(operation)} - {*KEYS}
-    operation = renamed(operation, {key: subject.fitted_key(prefix + key) for key in unusual})
-    name, arguments = operation
-    match operation:
-        case ("set" | "add", (key, value, ttl)):
-            arguments = (key, subject.fitted_value(value), ttl)
-        case ("set_many", (pairs, ttl)):
-            arguments = (
-                tuple({key: subject.fitted_value(text) for key, text in pairs}.items()),
-                ttl,
-            )
-        case ("delete_many", (keys,)):
-            arguments = (tuple(dict.fromkeys(keys)),)
-        case ("wait", (seconds,)):
-            if subject.is_asynchronous or subject.runs_timers or subject.is_program:
-                arguments = (min(seconds, _LONGEST_WAIT_WITH_TIMERS_S),)
-            elif not subject.is_strict:
-                arguments = (min(seconds, _LONGEST_WAIT_S),)
-    if name in (*WRITES, "expire"):
-        arguments = (*arguments[:-1], subject.fitted_ttl(name, arguments[-1]))
-    return Operation(name, arguments)
+    operation = renamed(operation, {key: shape.fitted_key(prefix + key) for key in unusual})
+    given = arguments_of(operation)
+    for parameter, argument in given.items():
+        match parameter:
+            case Parameter.VALUE:
+                given[parameter] = shape.fitted_value(argument)
+            case Parameter.TTL | Parameter.SECONDS:
+                given[parameter] = subject.fitted_ttl(operation.name, argument)
+            case Parameter.PAIRS:
+                entries = {key: shape.fitted_value(text) for key, text in argument}
+                given[parameter] = tuple(entries.items())
+            case Parameter.KEYS if operation.name == "delete_many":
+                given[parameter] = tuple(dict.fromkeys(argument))
+    return TABLE[operation.name].with_arguments(given)

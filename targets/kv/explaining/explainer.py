@@ -7,37 +7,27 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.operations import Operation, can_replay
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import explaining as races
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog, is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
-from fuzzfarm.targets.kv.explaining import observing, races
+from fuzzfarm.targets.kv.checks.operation_table import TABLE, WRITES, duration_of
+from fuzzfarm.targets.kv.explaining import observing
 from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import fails_alike, reduced
+from fuzzfarm.targets.kv.explaining.scripting import StoreScript
 from fuzzfarm.targets.kv.explaining.writing import Writer
-from fuzzfarm.targets.kv.interface import LISTINGS
-from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.same_failure import can_repeat
 
 _CALLS: Final = {
-    "delete": "a deletion",
-    "expire": "a new deadline",
-    "ttl": "a query for the time to live",
-    "incr": "a counter",
-    "add": "a write of a missing key",
-    "contains": "a query for a key",
-    "pop": "a deletion that returns the value",
-    "length": "the length",
-    **dict.fromkeys(LISTINGS, "an iteration"),
-    "clear": "a removal of all keys",
-    "sweep": "a removal of expired keys",
-    "get_many": "a batch of reads",
-    "set_many": "a batch of writes",
-    "delete_many": "a batch of deletions",
+    **{name: row.phrase for name, row in TABLE.items() if row.phrase},
     "clock_back": "a clock that goes back",
     "reopen": "a store that was closed and reopened",
     "reopen_unclosed": "a store that was reopened without being closed",
@@ -53,15 +43,14 @@ def explain(failed: FailedCase) -> Explanation | None:
     if not isinstance(subject, OwnStore):
         return None
     if isinstance(failed.facts, Race):
-        return races.explain(subject, failed.facts)
+        return races.explain(failed.facts, functools.partial(StoreScript, subject))
     function = Spelling.of(subject.shape.code).function
     if not isinstance(log, StoreLog) or not log.operations:
         return Explanation(function=function)
     if log.subject is not subject and not fails_alike(subject, log.operations, error):
-        assert isinstance(log.subject, OwnStore), "it is a variant of the subject"
         subject = log.subject
     needs: tuple[str, ...] = ()
-    if can_replay(error):
+    if can_repeat(error):
         story, error = reduced(subject, log.operations, error)
         needs = tuple(_needs([*unfolded(story)], error))
         if subject.is_small:
@@ -71,7 +60,7 @@ def explain(failed: FailedCase) -> Explanation | None:
     expected, script = Writer(subject, story, error).write()
     return Explanation(
         function=function,
-        summary=error.summary if isinstance(error, Violation) else "",
+        summary=error.symptom if isinstance(error, Violation) else "",
         expected=expected,
         needs=needs,
         script=script,
@@ -89,10 +78,9 @@ def _without_idle(operations: Sequence[Operation]) -> list[Operation]:
 def _needs(operations: Sequence[Operation], error: BaseException) -> Iterator[str]:
     """Yield all that a reduced story has, beyond writing a key and reading it."""
     yield from (_CALLS[name] for name, _ in operations if name in _CALLS)
-    timed = (arguments[-1] for name, arguments in operations if name in (*WRITES, "expire"))
-    if not all(map(is_usual, timed)):
+    if not all(is_usual(duration_of(operation)) for operation in operations):
         yield "an unusual time to live"
-    elif any(name in WRITES and arguments[-1] is not None for name, arguments in operations):
+    elif any(duration_of(operation) for operation in operations if operation.name in WRITES):
         yield "a time to live"
     if any(name == "wait" for name, _ in operations):
         yield "time that passes"

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import functools
 import inspect
-from collections.abc import AsyncIterable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.targets.kit import clock_use
@@ -14,6 +14,7 @@ from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.story_scripts import raising_line
 from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.kv.checks.operation_table import GIVING_VALUES
 from fuzzfarm.targets.kv.explaining.loops import keys_of, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import forget
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
@@ -34,7 +35,7 @@ class Observation:
     kept: int
     """The number of the written keys that it still has, if the story counts them."""
     for_missing: Mapping[str, Sequence[Call]]
-    """The calls of `get`, `pop` and `ttl` for a key that was never written."""
+    """The calls of each read for a key that was never written."""
     awaited: set[object]
     """The functions that have returned an awaitable, which a decorator may hide."""
 
@@ -42,16 +43,6 @@ class Observation:
         """Return whether the result of a method has to be awaited."""
         function = getattr(self.store, method)
         return inspect.iscoroutinefunction(function) or _function_of(function) in self.awaited
-
-    def is_iterated_asynchronously(self, method: str) -> bool:
-        """Return whether the result of a method needs `async for`."""
-        function = getattr(self.store, method)
-        return inspect.isasyncgenfunction(function) or any(
-            _function_of(call.function) == _function_of(function)
-            and isinstance(call.value, AsyncIterable)
-            for made in self.calls
-            for call in made
-        )
 
 
 def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
@@ -67,10 +58,8 @@ def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
         made = [calls_of(store, operation) for operation in operations[:-1]]
         with source_lines.watching(shape.code.modules) as tracer:
             made += [calls_of(store, operation) for operation in operations[-1:]]
-        kept = 0
-        if Operation("count") in operations:
-            kept = sum(store.get(key) is not None for key in written_keys(operations))
-        reads = (name for name in ("get", "pop", "ttl") if name in shape.methods)
+        kept = _kept(store, operations)
+        reads = (name for name in (*GIVING_VALUES, "ttl") if name in shape.methods)
         for_missing = {name: calls_of(store, Operation(name, ("missing",))) for name in reads}
         calls_of(store, Operation("close"))
     forget(subject, operations)
@@ -85,9 +74,13 @@ def replay(subject: OwnStore, operations: Sequence[Operation]) -> None:
         store = subject.shape.calls(timeline)
         for operation in operations:
             calls_of(store, operation)
-        if Operation("count") in operations:
-            for key in written_keys(operations):
-                store.get(key)
+        _kept(store, operations)
+
+
+def _kept(store: Calls, operations: Sequence[Operation]) -> int:
+    if Operation("count") not in operations:
+        return 0
+    return sum(store.get(key) is not None for key in written_keys(operations))
 
 
 def written_keys(operations: Sequence[Operation]) -> list[str]:
@@ -129,6 +122,6 @@ def calls_of(store: Calls, operation: Operation) -> list[Call]:
             store.raw(name, *arguments)
         elif name != "count":
             if name != "close" and "commit" in store.shape.methods:
-                store.commit()
+                store.raw("commit")
             getattr(store.instance, name)()
     return [*made]

@@ -10,17 +10,14 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit.operations import (
-    Operation,
-    Reduction,
-    can_replay,
-    replaced,
-)
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import is_filling
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
+from fuzzfarm.targets.kv.checks.operation_table import TABLE, Parameter
 from fuzzfarm.targets.kv.explaining.loops import Loop, folded, keys_of, renamed, unfolded
-from fuzzfarm.targets.kv.interface import Implementation
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit import same_failure
 
 MOST_OPERATIONS: Final = 12_000
@@ -32,35 +29,33 @@ _PLAIN_SECONDS: Final = SECONDS[0]
 
 
 def reduced(
-    subject: Implementation, operations: Sequence[Operation], error: BaseException
+    subject: OwnStore, operations: Sequence[Operation], error: BaseException
 ) -> tuple[list[Loop], BaseException]:
     """Return the simplest story with the same failure, and the error with which it ends."""
-    story = folded(operations)
-    errors = {tuple(story): error}
+    story = tuple(folded(operations))
+    errors = {story: error}
 
-    def replay(candidate: Sequence[Loop]) -> list[Loop] | None:
+    def replay(candidate: tuple[Loop, ...]) -> tuple[Loop, ...] | None:
         played, raised = _played(subject, [*unfolded(candidate)])
         if raised is None or not same_failure.is_same(raised, error):
             return None
-        found = folded(played)
-        errors[tuple(found)] = raised
+        found = tuple(folded(played))
+        errors[found] = raised
         return found
 
     forget(subject, operations)
-    reduction = Reduction(story, replay, _cost, MOST_OPERATIONS)
-    story = reduction.run(lambda current: _variants(subject, current))
-    return story, errors[tuple(story)]
+    search = Reduction(story, replay, MOST_OPERATIONS, _cost)
+    story = shortest_story(search, lambda current: _variants(subject, [*current]))
+    return [*story], errors[story]
 
 
-def fails_alike(
-    subject: Implementation, operations: Sequence[Operation], error: BaseException
-) -> bool:
+def fails_alike(subject: OwnStore, operations: Sequence[Operation], error: BaseException) -> bool:
     """Return whether operations that have failed on a variant of the subject also fail on it."""
-    if not can_replay(error):
+    if not same_failure.can_repeat(error):
         return False
     forget(subject, operations)
     _, raised = _played(subject, operations)
-    return raised is not None and same_failure.is_same(raised, error)
+    return same_failure.is_same(raised, error)
 
 
 def _cost(story: Sequence[Loop]) -> int:
@@ -68,7 +63,7 @@ def _cost(story: Sequence[Loop]) -> int:
 
 
 def _played(
-    subject: Implementation, operations: Sequence[Operation]
+    subject: OwnStore, operations: Sequence[Operation]
 ) -> tuple[list[Operation], Exception | None]:
     """Return the operations up to the first failure, and its error."""
     state = StoreSteps(subject)
@@ -78,7 +73,7 @@ def _played(
         for operation in operations[:unjudged]:
             state.attempt(operation)
         for name, arguments in operations[unjudged:]:
-            getattr(state, name)(*arguments)
+            state.take(name, *arguments)
     except Exception as error:  # the caller compares it with the failure
         return state.log.operations, error
     finally:
@@ -87,20 +82,20 @@ def _played(
     return state.log.operations, None
 
 
-def forget(subject: Implementation, operations: Sequence[Operation]) -> None:
+def forget(subject: OwnStore, operations: Sequence[Operation]) -> None:
     """Delete the keys that some operations have left in a store whose instances share data."""
     if subject.is_private:
         return
     keys = dict.fromkeys(key for operation in operations for key in keys_of(operation))
     # An error in deleting or closing may be the bug itself.
     with contextlib.suppress(Exception), subject.timeline() as time:
-        store = subject.open(time)
+        store = subject.shape.calls(time)
         for key in keys:
             with contextlib.suppress(Exception):
                 store.delete(key)
 
 
-def _variants(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]]:
+def _variants(subject: OwnStore, story: list[Loop]) -> Iterator[list[Loop]]:
     yield from _ending_with_get(subject, story)
     yield from _with_fewer_keys(story)
     yield from _with_later_waits(story)
@@ -123,7 +118,7 @@ def _with_later_waits(story: list[Loop]) -> Iterator[list[Loop]]:
             yield [*before, following, loop, *after]
 
 
-def _ending_with_get(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]]:
+def _ending_with_get(subject: OwnStore, story: list[Loop]) -> Iterator[list[Loop]]:
     """Yield stories in which `get` shows the failure, now or after a wait."""
     (last,) = story[-1].body
     if last.name in ("get", "set") or len(keys_of(last)) != 1:
@@ -134,7 +129,7 @@ def _ending_with_get(subject: Implementation, story: list[Loop]) -> Iterator[lis
         yield [*story[:-1], Loop.of("wait", seconds), read]
 
 
-def _waits(subject: Implementation) -> list[float]:
+def _waits(subject: OwnStore) -> list[float]:
     """Return the waits around a deadline. Those that end exactly at one convince least."""
     margin_s = max(subject.features.precision, 1)
     durations = [*filter(None, (*SECONDS, subject.features.lifetime))]
@@ -154,7 +149,7 @@ def _with_fewer_keys(story: list[Loop]) -> Iterator[list[Loop]]:
         ]
 
 
-def _simpler_loops(subject: Implementation, loop: Loop) -> Iterator[Loop]:
+def _simpler_loops(subject: OwnStore, loop: Loop) -> Iterator[Loop]:
     fewer = loop.rounds - 1
     while fewer:
         yield loop._replace(rounds=loop.rounds - fewer)
@@ -166,7 +161,7 @@ def _simpler_loops(subject: Implementation, loop: Loop) -> Iterator[Loop]:
             yield loop._replace(body=tuple(replaced(loop.body, index, simpler)))
 
 
-def _simpler_operations(subject: Implementation, operation: Operation) -> Iterator[Operation]:
+def _simpler_operations(subject: OwnStore, operation: Operation) -> Iterator[Operation]:
     match operation:
         case ("wait" | "clock_back", (seconds,)):
             for plain_s in itertools.takewhile(lambda wait_s: wait_s != seconds, _waits(subject)):
@@ -176,15 +171,15 @@ def _simpler_operations(subject: Implementation, operation: Operation) -> Iterat
         case ("set_many" | "get_many" | "delete_many", _):
             yield from _simpler_batches(operation)
         case ("expire", (key, seconds)):
-            if subject.sets_expiry:
+            if subject.shape.sets_expiry:
                 yield Operation("set", (key, _PLAIN_VALUES[0], seconds))
             yield Operation("expire", (key, _PLAIN_SECONDS))
         case ("incr", (key, _)):
             yield from (Operation("set", (key, value, None)) for value in _PLAIN_VALUES)
             yield Operation("incr", (key, 1))
-        case ("ttl" | "delete" | "contains" | "pop", (key,)):
+        case (name, (key,)) if TABLE[name].parameters == (Parameter.KEY,):
             yield Operation("get", (key,))
-            if operation.name == "pop":
+            if TABLE[name].removes_key:
                 yield Operation("delete", (key,))
         case ("reopen_unclosed", _):
             yield Operation("reopen")

@@ -3,61 +3,65 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator, Sequence
+import inspect
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit import clock_use, story_scripts
+from fuzzfarm.targets.kit import clock_use, life_cycle, story_scripts, writing
+from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter, collected
 from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.operations import Operation
-from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.kit.story_scripts import FakeClock, Story
 from fuzzfarm.targets.kit.timeline import BEGIN_S, UPTIME_S
+from fuzzfarm.targets.kit.value_code import class_name
+from fuzzfarm.targets.kv.checks.operation_table import LISTINGS
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of
-from fuzzfarm.targets.kv.explaining.observing import Observation
-from fuzzfarm.targets.kv.interface import LISTINGS, REOPENINGS
+from fuzzfarm.targets.kv.explaining.observing import observe
+from fuzzfarm.targets.kv.interface import REOPENINGS
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.literals import literal
-from fuzzfarm.targets.toolkit.scripts import Step, indented
+from fuzzfarm.targets.toolkit.owed import Source
+from fuzzfarm.targets.toolkit.scripts import Script, Setting, Step, block
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 LONGEST_SLEEP_S: Final = 70
 """The real seconds that a test may wait for a store whose clock it cannot replace."""
-OPERATORS: Final = {
-    "__getitem__": "store[{0}]",
-    "__setitem__": "store[{0}] = {1}",
-    "__delitem__": "del store[{0}]",
-    "__contains__": "{0} in store",
-    "__len__": "len(store)",
-    "__iter__": "store",
-    "__aiter__": "store",
-}
-_COPY: Final = (
+COPY: Final = (
     'folder = shutil.copytree(folder, folder.with_name(folder.name + "2"))  # as after a kill'
 )
 
 
 class StoreScript:
-    """The statements for some operations on a store, whose variable is `store`.
-
-    `seen` is an observation of these operations, or of all but the last.
-    """
+    """The statements for some operations on a store, whose variable is `store`."""
 
     def __init__(
-        self, subject: OwnStore, operations: Sequence[Operation], seen: Observation
+        self, subject: OwnStore, operations: Sequence[Operation], *, can_repeat: bool = True
     ) -> None:
+        """Observe the operations. A last one that has hung or exhausted the memory is left out."""
         self._subject = subject
         self._shape = subject.shape
-        self._seen = seen
-        self._spelling = Spelling.of(subject.shape.code)
+        self._can_repeat = can_repeat
+        self.seen = observe(subject, operations if can_repeat else operations[:-1])
+        self._readers = {
+            operation.name: call.function
+            for operation, made in zip(operations, self.seen.calls, strict=False)
+            for call in made
+            if call.function in (list, collected)
+        }
+        awaiting = Awaiting.AWAIT if subject.is_asynchronous else Awaiting.RUN
+        self._writer = CallWriter(self._shape.code, awaiting=awaiting)
+        self._setting = self._writer.spelling.setting()
+        self._imports = [*self._setting.imports]
+        self.definitions = [*self._setting.definitions]
         names = [name for name, _ in operations]
         self._waited_s = sum(arguments[0] for name, arguments in operations if name == "wait")
         self._copies_folder = "reopen_unclosed" in names
         self._ends_closed = "close" in names
-        given = [*self._shape.make.args, *self._shape.make.keywords.values()]
-        self._is_given_clock = any(map(callable, given))
-        use = seen.use
-        has_hidden_clock = use.has_other_clock and not (use.parameters or self._is_given_clock)
+        use = self.seen.use
+        has_hidden_clock = use.has_other_clock and not (
+            use.parameters or self._shape.is_given_clock
+        )
         self._sleeps = has_hidden_clock or subject.runs_timers
         self._goes_back = "clock_back" in names
         self._is_timed = bool(self._waited_s) or self._goes_back or names[-1:] == ["ttl"]
@@ -69,50 +73,52 @@ class StoreScript:
             self.variables.append("behind = 0")
 
     @property
-    def is_possible(self) -> bool:
+    def _is_possible(self) -> bool:
         """Whether a test can let the time pass. A real clock cannot stop exactly at a deadline."""
         is_exact = self._is_timed and not self._subject.features.precision
         can_sleep = self._waited_s <= LONGEST_SLEEP_S and not (is_exact or self._goes_back)
         return can_sleep or not self._sleeps
 
-    def story(
-        self,
-        steps: Sequence[Step],
-        last: Step,
-        check: Sequence[str],
-        *,
-        line: SourceLine | None = None,
-        imports: Sequence[str] = (),
-        definitions: Sequence[str] = (),
-    ) -> Story:
-        """Return the story that makes the store, and goes on with these steps."""
-        is_deadlock = line is not None and line.part is Part.WAITS
-        needs_closing = not (self._ends_closed or is_deadlock)
+    def script(
+        self, steps: Sequence[Step], last: Step, check: Sequence[str], line: SourceLine | None
+    ) -> Script | None:
+        """Return the script that makes the store and goes on with these steps, if there is one."""
+        if not self._is_possible:
+            return None
+        # A store that hangs may also hang in `close`.
+        may_hang = not self._can_repeat or (line is not None and line.part is Part.WAITS)
+        opening = self._opening()
+        if self._copies_folder:
+            opening = ['folder = tmp_path / "store"', "folder.mkdir()", *opening]
         return Story(
-            imports=[
-                *self._spelling.imports,
-                *(f"import {module}" for module in ("datetime", "shutil")),
-                *imports,
-            ],
-            definitions=definitions,
+            imports=self._imports,
+            definitions=self.definitions,
             clock=self.clock,
             variables=self.variables,
-            opening=self.creation(),
-            closing=self.closing() if needs_closing else [],
+            opening=[*map(Step, opening)],
+            closing=[] if self._ends_closed or may_hang else self.closing(),
             steps=steps,
             last=last,
             check=check,
             line=line,
             is_asynchronous=self._subject.is_asynchronous,
             has_virtual_loop=self._has_virtual_loop,
-        )
+        ).script()
+
+    def setting(self, excused: Iterable[type]) -> Setting:
+        """Return the setting in which some errors count as rejections, as they do in a replay."""
+        names = ", ".join(class_name(kind, self._imports) for kind in dict.fromkeys(excused))
+        if not names:
+            return self._setting
+        rejecting = f"{self._setting.rejecting}, contextlib.suppress({names})"
+        return dataclasses.replace(self._setting, rejecting=rejecting)
 
     def _fake_clock(self) -> tuple[FakeClock, list[str]]:
         """Return the clock, and the assignment of its variable if it has one."""
         if not self._is_timed or self._sleeps:
             return FakeClock(wall="time.time()"), []
-        use = self._seen.use
-        is_passed = bool(use.parameters) or self._is_given_clock
+        use = self.seen.use
+        is_passed = bool(use.parameters) or self._shape.is_given_clock
         if not (use.places or use.reads_dates or is_passed or self._has_virtual_loop):
             # The bug is that it reads no clock, so a fix may read any.
             places = clock_use.places_of(self._shape.code)
@@ -126,60 +132,61 @@ class StoreScript:
             return dataclasses.replace(clock, wall=now), [f"now = {BEGIN_S:_}.0"]
         return clock, [f"now = {UPTIME_S}.0"]  # code that mixes the two clocks must notice that
 
-    def creation(self) -> list[Step]:
-        """Return the steps that make and open the first store."""
-        lines = self._opening()
-        if self._copies_folder:
-            lines = ['folder = tmp_path / "store"', "folder.mkdir()", *lines]
-        return [*map(Step, lines)]
-
     def _opening(self) -> list[str]:
-        def spelled(value: object) -> str:
-            return self.clock.reader("time") if callable(value) else literal(value)
-
-        make = self._shape.make
-        spelling = self._spelling
+        """Return the statements that make and open a store."""
+        code = self._shape.code
         life = self._shape.life
-        own = [
-            *map(spelled, make.args),
-            *life.spelled_arguments("folder" if self._copies_folder else "tmp_path"),
-            *(f"{name}={spelled(value)}" for name, value in make.keywords.items()),
-        ]
-        clocks = self.clock.arguments
-        if spelling.is_method:
-            call = f"{spelling.bound(*clocks)}({', '.join(own)})"
+        make = self._shape.make
+        if life.parameter is not None:
+            folder = "folder" if self._copies_folder else "tmp_path"
+            make = life.given(make, Source(life.spelled_path(folder)))
+
+        def written(value: object) -> object:
+            return Source(self.clock.reader("time")) if callable(value) else value
+
+        parameters = self.clock.use.parameters
+        clocks = {name: Source(self.clock.reader(clock)) for name, clock in parameters.items()}
+        keywords = {name: written(value) for name, value in make.keywords.items()}
+        receiver = ""
+        if code.is_method:
+            receiver = self._writer.expression(Call("", (), clocks, function=code.owner))
         else:
-            call = f"{spelling.qualname}({', '.join([*own, *clocks])})"
-        if spelling.is_awaited:
-            call = f"await {call}"
-        opening = life.spelled_opening(self._seen.store, "store")
-        return [f"store = {call}", *(f"_ = {statement}" for statement in opening)]
+            keywords |= clocks
+        method = code.name.qualname.rpartition(".")[2]
+        creation = Call(method, tuple(map(written, make.args)), keywords, function=code.function)
+        opening = life.spelled_opening(self.seen.store, "store")
+        made = self._writer.expression(creation, receiver)
+        return [f"store = {made}", *(f"_ = {statement}" for statement in opening)]
 
     def closing(self) -> list[str]:
         """Return the statement, if any, that closes the store."""
-        life = self._shape.life
-        return [
-            self._awaited(life.closing, line)
-            for line in life.spelled_closing(self._seen.store, "store")
-        ]
+        method = self._shape.life.closing
+        if not method:
+            return []
+        arguments = life_cycle.bound(self.seen.store, method).args
+        call = Call(method, arguments, {}, is_awaited=self.seen.is_awaited(method))
+        return [self._writer.expression(call, "store")]
 
     def steps(self, story: Sequence[Loop]) -> Iterator[Step]:
         """Yield the steps, with their outcomes, for a story with which the operations begin."""
         start = 0
         for loop in story:
             size = len(loop.body)
-            made = self._seen.calls[start : start + size * loop.rounds]
+            made = self.seen.calls[start : start + size * loop.rounds]
             start += size * loop.rounds
             steps: list[Step] = []
             for index, operation in enumerate(loop.body):
                 call = _shown_call(operation, made[index::size])
-                steps += (story_scripts.earlier_step(line, call) for line in self.lines(operation))
+                is_excused = call is not None and call.ending is Ending.EXCEPTION
+                setting = self.setting([type(call.value)] if call and is_excused else ())
+                lines = self.lines(operation)
+                steps += (writing.earlier_step(setting, line, call) for line in lines)
             if loop.rounds == 1:
                 yield from steps
             else:
                 variable = "number" if NUMBERED in keys_of(loop.body[0]) else "_"
                 head = f"for {variable} in {numbers(loop.first, loop.rounds)}:"
-                yield Step("\n".join([head, *indented([step.code for step in steps])]))
+                yield Step(block(head, *(step.code for step in steps)))
 
     def lines(self, operation: Operation) -> list[str]:
         """Return the statements for an operation."""
@@ -198,7 +205,7 @@ class StoreScript:
         if "commit" in self._shape.methods:
             lines.append(self.call(Operation("commit")))
         if operation.name == "reopen_unclosed":
-            lines.append(_COPY)
+            lines.append(COPY)
         return [*lines, *self.closing(), *self._opening()]
 
     def _waiting(self, seconds: str) -> Iterator[str]:
@@ -221,32 +228,19 @@ class StoreScript:
 
     def call(self, operation: Operation, key: str = "") -> str:
         """Return the call for an operation. `key` is an expression to take the place of its key."""
-        name = operation.name
-        method = self._shape.methods[operation.name]
-        bound = self._shape.bind(print, name, *operation.arguments)  # only to get the arguments
-        arguments = [*map(literal, bound.args)]
-        if key or operation.arguments[:1] == (NUMBERED,):
-            arguments[0] = key or self.key(NUMBERED)
-        arguments += (f"{keyword}={literal(value)}" for keyword, value in bound.keywords.items())
-        if method in OPERATORS and len(arguments) <= 2:
-            call = OPERATORS[method].format(*arguments)
-        else:
-            call = self._awaited(method, f"store.{method}({', '.join(arguments)})")
-        if self._seen.is_iterated_asynchronously(method):
-            return f"[item async for item in {call}]"
-        if name in LISTINGS or self._is_read_later(method):
-            return f"list({call})"
-        return call
-
-    def _is_read_later(self, method: str) -> bool:
-        """Return whether a batch of reads returns an iterator."""
-        is_batch = method == self._shape.methods.get("get_many")
-        return is_batch and any(call.function is list for made in self._seen.calls for call in made)
-
-    def _awaited(self, method: str, call: str) -> str:
-        if call.startswith("await ") or not self._seen.is_awaited(method):
-            return call
-        return f"await {call}"
+        call = self._shape.call_for(operation.name, *operation.arguments)
+        arguments = call.arguments
+        if key or NUMBERED in operation.arguments[:1]:
+            arguments = (Source(key or self.key(NUMBERED)), *arguments[1:])
+        is_awaited = self.seen.is_awaited(call.operation)
+        made = [dataclasses.replace(call, arguments=arguments, is_awaited=is_awaited)]
+        reader = self._readers.get(operation.name)
+        if reader is None and operation.name in LISTINGS:  # a fix may return any iterable
+            is_generator = inspect.isasyncgenfunction(getattr(self.seen.store, call.operation))
+            reader = collected if is_generator else list
+        if reader is not None:
+            made.append(Call.of(reader, (), None))
+        return self._writer.written(made, "store")[-1].code
 
 
 def numbers(first: int, count: int) -> str:

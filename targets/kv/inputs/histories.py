@@ -6,6 +6,7 @@ A history is text such as `set "a", "x", 0.5`, with one operation in each line. 
 
 from __future__ import annotations
 
+import enum
 import random
 from collections.abc import Collection, Sequence
 from typing import Any, Final
@@ -13,21 +14,28 @@ from typing import Any, Final
 from fuzzfarm.targets.kit.histories import Format, number_from
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks.machine import in_process_data as data
+from fuzzfarm.targets.kv.checks.operation_table import STEPS, TABLE, Parameter
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED
-from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE, REOPENINGS, Aliases
+from fuzzfarm.targets.kv.interface import REOPENINGS, Aliases
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.toolkit.token_mutations import Words
 
-DEMANDS: Final = ("no-accident", "no-wrong-value", "right-answer")
-"""The arguments of `judge`. Each includes the earlier ones."""
 SETTINGS: Final = ("limit", "methods", "judge")
 LONGEST_S: Final = 2.0**32 + 1
 _MOST_ROUNDS: Final = 2000
 _LONGEST_TEXT: Final = 5000
 _LARGEST_COUNTER: Final = "9223372036854775807"
 _NO_WORDS: Final = Words()
+
+
+class Demand(enum.StrEnum):
+    """The arguments of `judge`. Each includes the earlier ones."""
+
+    NO_ACCIDENT = "no-accident"
+    NO_WRONG_VALUE = "no-wrong-value"
+    RIGHT_ANSWER = "right-answer"
 
 
 def _is_text(text: Any) -> bool:
@@ -62,31 +70,33 @@ def _is_ttl(ttl: Any) -> bool:
 
 _is_duration: Final = number_from(-LONGEST_S, LONGEST_S)
 _is_count: Final = number_from(1, _MOST_ROUNDS)
+_IS_VALID: Final = {
+    Parameter.KEY: _is_key,
+    Parameter.VALUE: _is_value,
+    Parameter.TTL: _is_ttl,
+    Parameter.SECONDS: _is_duration,
+    Parameter.BY: _is_count,
+    Parameter.KEYS: _are_keys,
+    Parameter.PAIRS: _are_pairs,
+}
 FORMAT: Final = Format(
     b"kv history 1",
     {
-        **dict.fromkeys(("get", "delete", "ttl", "contains", "pop"), (_is_key,)),
-        **dict.fromkeys(("set", "add"), (_is_key, _is_value, _is_ttl)),
-        **dict.fromkeys(("get_many", "delete_many"), (_are_keys,)),
-        **dict.fromkeys((*OF_WHOLE_STORE, *REOPENINGS, "close"), ()),
-        "set_many": (_are_pairs, _is_ttl),
-        "expire": (_is_key, _is_duration),
-        "incr": (_is_key, _is_count),
+        **{row.name: [_IS_VALID[parameter] for parameter in row.parameters] for row in STEPS},
+        **dict.fromkeys((*REOPENINGS, "close"), ()),
         "wait": (number_from(0, LONGEST_S),),
         "clock_back": (number_from(0, 1e9),),
         "fill": (_is_count,),
         "repeat": (_is_key, _is_value, _is_count),
         "limit": (_is_count,),
         "methods": (tuple(Aliases.__members__).__contains__,),
-        "judge": (DEMANDS.__contains__,),
+        "judge": (tuple(Demand).__contains__,),
     },
     most_lines=40,
 )
 _USUAL: Final = (*["set"] * 8, *["get"] * 3, *["wait"] * 5, "delete", "delete", "clock_back")
 _COSTLY: Final = ("fill", "repeat", *REOPENINGS)
-_OPTIONAL: Final = tuple(
-    name for name in FORMAT.parameters if name not in (*_USUAL, *_COSTLY, *SETTINGS, "close")
-)
+_OPTIONAL: Final = tuple(row.name for row in STEPS if not row.is_required)
 
 
 class Drawer:
@@ -129,25 +139,34 @@ class Drawer:
         draw = self._draw
         name = name or draw.choice(_COSTLY if draw.chance(0.06) else self._names)
         key = draw.choice(self._keys)
-        batch = tuple(draw.choice(self._keys) for _ in range(draw.integer(0, 3) * ("_" in name)))
+        if name in TABLE:
+            drawn = (self._argument(parameter, key) for parameter in TABLE[name].parameters)
+            return Operation(name, tuple(drawn))
         match name:
-            case "set" | "add":
-                return Operation(name, (key, self._value(), self._ttl()))
-            case "set_many":
-                pairs = {each: self._value() for each in batch}
-                return Operation(name, (tuple(pairs.items()), self._ttl()))
-            case "get_many" | "delete_many":
-                return Operation(name, (batch,))
-            case "expire":
-                return Operation(name, (key, self._ttl() or 0))
             case "wait" | "clock_back":
                 return Operation(name, (self._step(),))
-            case "incr" | "repeat":
-                values = (self._value(),) if name == "repeat" else ()
-                return Operation(name, (key, *values, self._count()))
+            case "repeat":
+                return Operation(name, (key, self._value(), self._count()))
             case "fill" | "limit":
                 return Operation(name, (self._count(),))
         return Operation(name, (key,) * len(FORMAT.parameters[name]))
+
+    def _argument(self, parameter: Parameter, key: str) -> object:
+        match parameter:
+            case Parameter.KEY:
+                return key
+            case Parameter.VALUE:
+                return self._value()
+            case Parameter.TTL:
+                return self._ttl()
+            case Parameter.SECONDS:
+                return self._ttl() or 0
+            case Parameter.BY:
+                return self._count()
+        batch = [self._draw.choice(self._keys) for _ in range(self._draw.integer(0, 3))]
+        if parameter is Parameter.PAIRS:
+            return tuple({each: self._value() for each in batch}.items())
+        return tuple(batch)
 
     def _of_code(self) -> float:
         """Return a number of the changed code, or one next to it."""

@@ -5,26 +5,18 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
 
 from fuzzfarm.targets.kit import accidents, guesses
 from fuzzfarm.targets.kit.binding import Binding
 from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.kit.sampling import Sampler
+from fuzzfarm.targets.kv.checks.operation_table import TABLE
 from fuzzfarm.targets.kv.interface import Trait
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.method_samples import MethodSamples
 from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit.calls import Call, Ending
-
-_NAMES: Final = {
-    "get": ("__getitem__",),
-    "set": ("__setitem__",),
-    "delete": ("__delitem__",),
-    "contains": method_names.USUAL["contains"].sure,
-    "keys": ("__iter__",),
-}
 
 
 def learn(sampler: Sampler, samples: MethodSamples) -> dict[str, str]:
@@ -104,11 +96,11 @@ def _candidates(calls: Calls) -> Iterator[tuple[str, str]]:
     shape = calls.shape
     # A subclass of `dict` with its own `get` need not support the operators that it inherits.
     defined = method_names.own_names(calls.store)
-    for operation, names in _NAMES.items():
+    for operation, row in TABLE.items():
         if operation not in shape.methods or operation in shape.code.methods:
             continue
         for name in method_names.candidates(calls.store, operation, {}):
-            if name in names and name in defined and name not in shape.methods.values():
+            if name in row.second_names and name in defined and name not in shape.methods.values():
                 yield operation, name
                 break
 
@@ -127,7 +119,7 @@ def _works(calls: Calls) -> bool:
 def _shows(calls: Calls, value: str | None) -> bool:
     """Return whether all reads find the key of the sample with this value, or else miss it."""
     methods = calls.shape.methods
-    if "contains" in methods and calls.contains("sample") != (value is not None):
+    if "contains" in methods and calls.ask("contains", "sample") != (value is not None):
         return False
     if "keys" in methods and calls.keys() != ([] if value is None else ["sample"]):
         return False

@@ -6,9 +6,10 @@ import contextlib
 import dataclasses
 import math
 import time
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.targets.kit.timeline import BEGIN_S, Timeline
+from fuzzfarm.targets.kv.checks.operation_table import TABLE, Parameter
 from fuzzfarm.targets.kv.interface import REJECTED
 from fuzzfarm.targets.kv.subjects.shape import Calls, Shape
 from fuzzfarm.targets.support.errors import FarmError
@@ -19,15 +20,14 @@ _REAL_WAIT_S: Final = 1.2
 _LONG_S: Final = 3600
 _DAY_S: Final = 86_400
 _KEY: Final = "sample"
-_ARGUMENTS: Final[dict[str, tuple[Any, ...]]] = {
-    **dict.fromkeys(("get", "ttl", "contains", "pop"), (_KEY,)),
-    **dict.fromkeys(("length", "keys", "values", "items", "sweep"), ()),
-    "expire": (_KEY, 1),
-    "incr": (_KEY, 1),
-    "add": (_KEY, "new", None),
-    "get_many": ([_KEY],),
+_ARGUMENTS: Final = {
+    Parameter.KEY: _KEY,
+    Parameter.VALUE: "new",
+    Parameter.TTL: None,
+    Parameter.SECONDS: 1,
+    Parameter.BY: 1,
+    Parameter.KEYS: [_KEY],
 }
-"""A call of each operation that has to know whether a key has expired."""
 
 
 def require_virtual_time(calls: Calls) -> None:
@@ -63,7 +63,7 @@ def without_real_clock(shape: Shape, *, has_threads: bool) -> Shape:
     if "get" in real:
         raise _refusal(shape)
     if real:
-        names = ", ".join(shape.methods[operation] for operation in real)
+        names = ", ".join(sorted(shape.methods[operation] for operation in real))
         remarks.leave_out(f"{names} (the clock cannot be replaced there)")
     methods = {key: name for key, name in shape.methods.items() if key not in real}
     return dataclasses.replace(shape, methods=methods)
@@ -72,7 +72,9 @@ def without_real_clock(shape: Shape, *, has_threads: bool) -> Shape:
 def _results(shape: Shape, timeline: Timeline) -> dict[str, tuple[bool, object]]:
     """Return whether each operation finds a live key, and the value that it leaves."""
     results = {}
-    for operation in filter(shape.methods.__contains__, _ARGUMENTS):
+    for operation, row in TABLE.items():
+        if operation not in shape.methods or row.ignores_deadlines:
+            continue
         with contextlib.suppress(Exception), contextlib.ExitStack() as cleanup:
             calls = shape.calls(timeline)  # an error is a crash, which the machine will find
             cleanup.callback(calls.instance.close)
@@ -80,7 +82,7 @@ def _results(shape: Shape, timeline: Timeline) -> dict[str, tuple[bool, object]]
             if operation == "incr":  # its own sample may have failed because of the clock
                 calls = calls.changed(counter_type=shape.counter_type or int)
             calls.set_briefly(_KEY, "5", _LONG_S)
-            result = getattr(calls, operation)(*_ARGUMENTS[operation])
+            result = calls.ask(operation, *row.with_arguments(_ARGUMENTS).arguments)
             timeline.wait(3)
             finds_key = result not in (None, False, REJECTED, [], [None])
             results[operation] = (finds_key, calls.get(_KEY))

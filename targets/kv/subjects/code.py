@@ -13,31 +13,17 @@ import inspect
 import itertools
 import time
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
-from fuzzfarm.targets.kit import (
-    binding,
-    guesses,
-    life_cycle,
-    sample_sessions,
-    uncalled_methods,
-)
+from fuzzfarm.targets.kit import binding, guesses, life_cycle, sample_sessions, uncalled_methods
 from fuzzfarm.targets.kit.binding import Role
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.kit.life_cycle import Instance
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.kit.timeline import Timeline, imported
-from fuzzfarm.targets.kv.interface import (
-    LONGEST,
-    OF_WHOLE_STORE,
-    REJECTED,
-    RESULT_TRAITS,
-    Aliases,
-    Features,
-    Implementation,
-    Trait,
-)
+from fuzzfarm.targets.kv.checks.operation_table import OF_WHOLE_STORE, STEPS
+from fuzzfarm.targets.kv.interface import LONGEST, REJECTED, RESULT_TRAITS, Aliases, Features, Trait
 from fuzzfarm.targets.kv.subjects import aliases, clock_samples, method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.method_samples import TIME_TO_LIVE, MethodSamples
@@ -56,12 +42,10 @@ SHAPES: Final = (
     "object with get(key), set(key, value) and delete(key), or with other names for them in the "
     "setting `methods`",
 )
-_OPTIONAL: Final = ("expire", "ttl", "incr")
+_REQUIRED: Final = [row.name for row in STEPS if row.is_required]
+_OPTIONAL: Final = [name for name in method_names.BASIC if name not in _REQUIRED]
 """The operations that are sampled first, because the samples of others need their units."""
-_FURTHER: Final = (
-    *("add", "contains", "pop", "get_many", "set_many", "delete_many"),
-    *OF_WHOLE_STORE,
-)
+_FURTHER: Final = [row.name for row in STEPS if row.name not in method_names.BASIC]
 _MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
 _CAPACITY: Final = Role("capacity", r"capacity|max_?(?:size|entries|items|keys|len|count)")
 _SMALL_ENTRY_BYTES: Final = 64
@@ -71,7 +55,7 @@ _KEYS_IN_A_CASE: Final = 3
 
 
 @adapter("kv", SHAPES, imported)
-def adapt(sampler: Sampler) -> Implementation:
+def adapt(sampler: Sampler) -> OwnStore:
     """Return the user's store as a subject."""
     code = sampler.code
     features = code.features(Features)
@@ -107,15 +91,12 @@ def adapt(sampler: Sampler) -> Implementation:
     former_operations = frozenset(method_names.basic_methods(store, {})) & {*shape.methods}
     shape = clock_samples.without_real_clock(shape, has_threads=timers is Timers.NEEDED)
     subject = OwnStore(
-        **_fields_of(shape),
-        operations=frozenset(shape.methods),
+        shape=shape,
         former_operations=former_operations,
         is_private=is_private,
         longest=longest,
         takes_path=life_cycle.takes_path(shape.make),
         features=features,
-        starts_counters=shape.starts_counters,
-        has_lost_counters=shape.has_lost_counters,
         takes_memory_limit=takes_memory_limit,
         is_program=isinstance(store, RemoteObject),
         is_asynchronous=_is_asynchronous(samples.calls),
@@ -134,9 +115,11 @@ def with_limit(subject: OwnStore, count: int) -> OwnStore:
     if subject.is_program or not (limits.assigned and subject.is_private):
         return subject  # a small store could evict the data of others
     values = {"capacity": count, "limit": count * _SMALL_ENTRY_BYTES}
-    shape = dataclasses.replace(subject.shape, make=limits.bind(make, values))
+    shape = dataclasses.replace(
+        subject.shape, make=limits.bind(make, values), starts_counters=False
+    )
     small = _reshaped(subject, shape)
-    return dataclasses.replace(small, is_small=True, starts_counters=False) if small else subject
+    return dataclasses.replace(small, is_small=True) if small else subject
 
 
 def with_files(subject: OwnStore) -> OwnStore | None:
@@ -157,24 +140,10 @@ def _reshaped(subject: OwnStore, shape: Shape) -> OwnStore | None:
     """Return the store with other arguments for its constructor, or None if those do not fit."""
     try:
         with subject.timeline() as timeline:
-            shape.open(timeline)
+            shape.calls(timeline)
     except Exception:  # a guessed argument can fail in any way
         return None
-    return dataclasses.replace(subject, **_fields_of(shape))
-
-
-def _fields_of(shape: Shape) -> dict[str, Any]:
-    """Return the fields of a subject that depend on the methods which it calls."""
-    return {
-        "shape": shape,
-        "returned": shape.returned,
-        "fitted_key": shape.fitted_key,
-        "fitted_value": shape.fitted_value,
-        "open": shape.open,
-        "spelled": shape.spelled,
-        "timed": shape.timed,
-        "sets_expiry": shape.sets_expiry,
-    }
+    return dataclasses.replace(subject, shape=shape)
 
 
 def _with_aliases(subject: OwnStore, second_methods: Mapping[str, str]) -> OwnStore:
@@ -184,7 +153,7 @@ def _with_aliases(subject: OwnStore, second_methods: Mapping[str, str]) -> OwnSt
             group = Aliases.SET if operation == "set" else Aliases.OTHERS
             groups.setdefault(group, {})[operation] = name
     variants = {
-        group: dataclasses.replace(subject, **_fields_of(aliases.applied(subject.shape, methods)))
+        group: dataclasses.replace(subject, shape=aliases.applied(subject.shape, methods))
         for group, methods in groups.items()
     }
     return dataclasses.replace(subject, aliases=variants)
@@ -209,7 +178,7 @@ def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> 
     instance = life_cycle.learn(sampler, make, timeline, is_persistent=features.persistent)
     declared = method_names.declared_in(sampler.code.methods, instance.value)
     methods = method_names.basic_methods(instance.value, declared)
-    if missing := [name for name in ("get", "set", "delete") if name not in methods]:
+    if missing := [name for name in _REQUIRED if name not in methods]:
         kind = type(instance.value).__name__
         raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
     candidates = (Calls(shape, timeline, instance) for shape in _shapes(make, instance, methods))

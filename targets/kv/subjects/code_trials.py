@@ -10,7 +10,9 @@ from typing import Final
 from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.kv.checks.machine.in_process import MOST_FILLED
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
-from fuzzfarm.targets.kv.interface import LISTINGS, REJECTED, Implementation
+from fuzzfarm.targets.kv.checks.operation_table import LISTINGS
+from fuzzfarm.targets.kv.interface import REJECTED
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 
 SMALL_MEMORY: Final = 2048
 """A limit that the machine's few keys stay far below, unless the store miscounts them."""
@@ -19,8 +21,8 @@ _FILLING: Final = ("set", "get", "delete", "outlive", "fill")
 _REMOVALS: Final = ("delete", "pop", "clear")
 
 
-def _features(subject: Implementation) -> Iterator[Trial]:
-    if subject.sets_expiry or "expire" in subject.operations or subject.features.lifetime:
+def _features(subject: OwnStore) -> Iterator[Trial]:
+    if subject.has_expiry:
         yield Trial("precision", 0, ("machine",))
         if not subject.operations.isdisjoint(("length", *LISTINGS)):
             steps = ("outlive", "length", "iterate")
@@ -42,14 +44,14 @@ def _features(subject: Implementation) -> Iterator[Trial]:
     yield Trial("concurrent", True, ("concurrent",))
 
 
-def _keys_kept(subject: Implementation) -> int:
+def _keys_kept(subject: OwnStore) -> int:
     """Return how many of many keys a store keeps, or 0 if it rejects some.
 
     A store that rejects keys may count their bytes, so that their number is no constant.
     """
     keys = [f"k{number}" for number in range(MOST_FILLED + 1)]
     with subject.timeline() as timeline:
-        store = subject.open(timeline)
+        store = subject.shape.calls(timeline)
         results = [store.set(key, "x", None) for key in keys]
         kept = sum(store.get(key) is not None for key in keys)
         for key in keys:  # the instances may share their data
@@ -57,16 +59,16 @@ def _keys_kept(subject: Implementation) -> int:
     return 0 if REJECTED in results else kept
 
 
-def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator[bytes]:
-    times = (None, *SECONDS) if subject.sets_expiry else (None,)
+def _valid_inputs(subject: OwnStore, _inputs: Iterable[bytes]) -> Iterator[bytes]:
+    times = (None, *SECONDS) if subject.shape.sets_expiry else (None,)
     for write in itertools.product(KEYS, VALUES, times):
         yield json.dumps(write).encode()
 
 
-def _send(subject: Implementation, write: bytes) -> None:
+def _send(subject: OwnStore, write: bytes) -> None:
     key, value, ttl = json.loads(write)
     with subject.timeline() as timeline:
-        store = subject.open(timeline)
+        store = subject.shape.calls(timeline)
         store.set(key, value, ttl)
         store.delete(key)
 

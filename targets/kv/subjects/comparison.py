@@ -9,17 +9,19 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit import histories
+from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.comparing import Comparison, Step
-from fuzzfarm.targets.kit.operations import Operation, replaced
+from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.reduction import replaced
 from fuzzfarm.targets.kv.checks.history import playable, variant
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS
+from fuzzfarm.targets.kv.checks.operation_table import GIVING_VALUES, LISTINGS
 from fuzzfarm.targets.kv.explaining import observing
 from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, keys_of, renamed, unfolded
 from fuzzfarm.targets.kv.explaining.reducing import forget
-from fuzzfarm.targets.kv.explaining.scripting import OPERATORS
 from fuzzfarm.targets.kv.inputs.examples import examples
-from fuzzfarm.targets.kv.inputs.histories import DEMANDS, FORMAT, SETTINGS, Drawer
-from fuzzfarm.targets.kv.interface import LISTINGS, REOPENINGS
+from fuzzfarm.targets.kv.inputs.histories import FORMAT, SETTINGS, Demand, Drawer
+from fuzzfarm.targets.kv.interface import REOPENINGS
 from fuzzfarm.targets.kv.subjects.code import with_files
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape, brief
 from fuzzfarm.targets.toolkit import calls, drawing, features
@@ -41,6 +43,11 @@ _SURELY_KEPT_S: Final = 86_400
 """The time after which a key may be gone by policy, because stores cap their times to live."""
 _PLAIN_VALUES: Final = ("x", "y", "z")
 _PLAIN_RESULTS: Final = (type(None), int, float, str, bytes, list, tuple, dict)
+
+
+class _BriefWriter(CallWriter):
+    def value(self, value: object) -> str:
+        return brief(value)
 
 
 def _drawer(subject: OwnStore, rng: random.Random, words: Words) -> Drawer:
@@ -80,9 +87,7 @@ def _line(shape: Shape, loop: Loop) -> str:
     ((name, arguments),) = loop.body
     if name in _LINES:
         return _LINES[name].format(*arguments)
-    line = f"store.{shape.spelled(name, *arguments)}"
-    if shape.methods[name] in OPERATORS:
-        line = OPERATORS[shape.methods[name]].format(*map(brief, shape.encoded(name, *arguments)))
+    line = _BriefWriter(shape.code).expression(shape.call_for(name, *arguments), "store")
     if loop.rounds == 1 and NUMBERED not in arguments:
         return line
     return f"[{line} for n in range({loop.rounds})]".replace(f"{NUMBERED}'", f"{NUMBERED}' % n")
@@ -119,13 +124,13 @@ def _claims(subject: OwnStore, data: bytes) -> Iterator[Claim]:
         if not any(playable(subject, [operation], reopens=subject.takes_path)):
             continue
         earlier.append(operation)
-        demands: Sequence[str] = DEMANDS[::2]
-        if operation.name in ("get", "pop"):
-            demands = DEMANDS
+        demands = [Demand.NO_ACCIDENT, Demand.RIGHT_ANSWER]
+        if operation.name in GIVING_VALUES:
+            demands = [*Demand]
         elif operation.name in ("set", "fill", "repeat", *_LINES):
-            demands = DEMANDS[-1:]
+            demands = [Demand.RIGHT_ANSWER]
         if sum(given[0] for name, given in earlier if name == "wait") > _SURELY_KEPT_S:
-            demands = [demand for demand in demands if demand != DEMANDS[-1]]
+            demands.remove(Demand.RIGHT_ANSWER)
         needs = _PERSISTENT if _reopens(earlier) else ()
         for demand in demands:
             yield Claim("history", FORMAT.encode([Operation("judge", (demand,)), *earlier]), needs)
@@ -158,7 +163,8 @@ def _with_plain_texts(operations: Sequence[Operation]) -> list[Operation]:
     for operation in operations:
         name, arguments = renamed(operation, names)
         if name == "set":
-            arguments = (arguments[0], next(values), arguments[2])
+            key, _, ttl = arguments
+            arguments = (key, next(values), ttl)
         found.append(Operation(name, arguments))
     return found
 

@@ -5,54 +5,15 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from typing import Final, NamedTuple
+from typing import Final
 
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.sampling import MisfitError
+from fuzzfarm.targets.kv.checks.operation_table import TABLE, Parameter, Since
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support import signatures
 
-
-class Usual(NamedTuple):
-    """The parameters of an operation, and the names that stores give it."""
-
-    parameters: tuple[str, ...]
-    sure: tuple[str, ...]
-    """The names that count if a sample shows their effect, even if that is not quite right."""
-    ambiguous: tuple[str, ...] = ()
-    """The names that count only if the method does the right thing on a sample."""
-
-
-USUAL: Final = {
-    "get": Usual(("key",), ("get", "__getitem__")),
-    "set": Usual(("key", "value"), ("set", "put", "__setitem__")),
-    "delete": Usual(("key",), ("delete", "remove", "__delitem__")),
-    "expire": Usual(("key", "seconds"), ("expire",), ("touch", "set_ttl", "set_expiry")),
-    "ttl": Usual(("key",), ("ttl", "get_ttl"), ("get_expire", "time_to_live", "expires_in")),
-    "incr": Usual(("key", "by"), ("incr", "increment"), ("inc", "incrby", "incr_by", "add")),
-    "add": Usual(
-        ("key", "value"), ("setnx", "set_if_absent", "put_if_absent"), ("add", "setdefault")
-    ),
-    "contains": Usual(("key",), ("__contains__", "has_key", "has", "exists", "contains")),
-    "pop": Usual(("key",), ("pop", "getdel"), ("take",)),
-    "length": Usual((), ("__len__",), ("size", "count", "length", "dbsize", "get_keys_count")),
-    "keys": Usual((), ("keys", "iterkeys"), ("__iter__", "__aiter__", "all", "getall")),
-    "values": Usual((), ("values",)),
-    "items": Usual((), ("items",)),
-    "clear": Usual((), ("clear",), ("flushdb", "flush_all", "flush", "purge", "reset")),
-    "sweep": Usual(
-        (),
-        ("sweep", *(f"{verb}_expired" for verb in ("delete", "remove", "purge", "evict", "clear"))),
-        ("expire", "purge", "prune", "cleanup", "reap"),
-    ),
-    "get_many": Usual(("keys",), ("get_many", "mget", "multi_get", "get_multi"), ("get_dict",)),
-    "set_many": Usual(
-        ("mapping",), ("set_many", "mset", "multi_set", "set_multi", "put_many"), ("update",)
-    ),
-    "delete_many": Usual(("keys",), ("delete_many", "multi_delete", "delete_multi", "remove_many")),
-    "commit": Usual((), ("commit", "save", "sync", "dump")),
-}
-BASIC: Final = ("get", "set", "delete", "expire", "ttl", "incr")
+BASIC: Final = tuple(name for name, row in TABLE.items() if row.since is Since.FORMER)
 """The operations that the former machine knew, by their sure names."""
 _OPERATORS: Final = (
     *("__getitem__", "__setitem__", "__delitem__", "__contains__", "__len__"),
@@ -61,22 +22,17 @@ _OPERATORS: Final = (
 _OF_MAPPINGS: Final = ("pop", "keys", "values", "items", "clear", "update", "setdefault")
 
 
-def call_of(operation: str) -> str:
-    """Return an operation with its parameters, for a message."""
-    return f"{operation}({', '.join(USUAL[operation].parameters)})"
-
-
 def declared_in(settings: Mapping[str, str], store: object) -> dict[str, str]:
     """Return the methods that the settings name. Raise MisfitError if one does not fit."""
     declared = {}
     for key, name in settings.items():
         operation = "expire" if key == "touch" else key
-        if operation not in USUAL:
+        if operation not in TABLE:
             continue
         if name and not _fits(store, name, operation, is_declared=True):
             raise MisfitError(
                 f"methods.{key} names {name!r}, but {type(store).__name__} has no such method "
-                f"that can be called like {call_of(operation)}"
+                f"that can be called like {TABLE[operation].signature}"
             )
         declared[operation] = name
     return declared
@@ -100,7 +56,12 @@ def is_sure(store: object, operation: str, name: str) -> bool:
     """Return whether a name rarely has another meaning than this operation."""
     if isinstance(store, Store) and name == "add":
         return operation == "incr"
-    return name in USUAL[operation].sure
+    return name in TABLE[operation].sure_names
+
+
+def is_shared(name: str) -> bool:
+    """Return whether stores use a name for several operations, as they do with `add`."""
+    return sum(name in row.names for row in TABLE.values()) > 1
 
 
 def is_fixed(store: object, name: str, setter: str) -> bool:
@@ -129,7 +90,7 @@ def candidates(store: object, operation: str, declared: Mapping[str, str]) -> It
     if operation in declared:
         yield from filter(None, [declared[operation]])
         return
-    for name in (*USUAL[operation].sure, *USUAL[operation].ambiguous):
+    for name in TABLE[operation].names:
         if name not in declared.values() and _fits(store, name, operation):
             yield name
 
@@ -144,10 +105,10 @@ def _fits(store: object, name: str, operation: str, *, is_declared: bool = False
         return False
     if not callable(method):
         return False
-    parameters = USUAL[operation].parameters
+    parameters = TABLE[operation].leading
     found = binding.match(method, (), leading=len(parameters))
     # cachetools and diskcache have an `expire` whose optional parameter is a time.
-    has_optional_key = parameters[:1] == ("key",) and any(
+    has_optional_key = parameters[:1] == (Parameter.KEY,) and any(
         key.default is not key.empty for key in found.leading[:1]
     )
     return found.takes_leading and not found.unknown and (is_declared or not has_optional_key)

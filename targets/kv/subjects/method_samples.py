@@ -13,28 +13,25 @@ import random
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.kit import (
-    accidents,
-    binding,
-    guesses,
-    sample_sessions,
-)
+from fuzzfarm.targets.kit import accidents, binding, guesses, sample_sessions
 from fuzzfarm.targets.kit.binding import Role
 from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.kv.interface import (
+from fuzzfarm.targets.kv.checks.operation_table import (
     LISTINGS,
-    LONGEST,
     OF_WHOLE_STORE,
-    REJECTED,
-    Features,
-    Trait,
+    TABLE,
+    WRITES,
+    Parameter,
+    Result,
+    StoreRow,
 )
+from fuzzfarm.targets.kv.interface import LONGEST, REJECTED, Features, Trait
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.python_client import Store
-from fuzzfarm.targets.kv.subjects.shape import WRITES, Calls, Shape, report_of
+from fuzzfarm.targets.kv.subjects.shape import Calls, Shape, report_of
 from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.calls import Call, Ending
@@ -140,10 +137,10 @@ class MethodSamples:
             self.calls = dataclasses.replace(self.calls, shape=(kept or first).shape)
             if basis is Basis.GUESSED:
                 self._unproven.add(operation)
-        elif _trait_of(operation) not in first.shape.code.contract.lacks:
-            meaning = f"as the operation {method_names.call_of(operation)}"
+        elif TABLE[operation].trait not in first.shape.code.contract.lacks:
+            meaning = f"as the operation {TABLE[operation].signature}"
             made = first.made
-            if "key" in method_names.USUAL[operation].parameters:
+            if Parameter.KEY in TABLE[operation].parameters:
                 made = [made[0], *made[2:]]  # the second key would only distract
             question = guesses.about_method(operation, name, meaning, self.session(made))
             self.questions.setdefault(name, question)
@@ -156,7 +153,7 @@ class MethodSamples:
         is_fixed = method_names.is_fixed(store, methods[operation], methods["set"])
         if operation == "keys" and not isinstance(store, Mapping):
             is_fixed &= not failure.has_items  # only a mapping has to iterate over its keys
-        trait = _trait_of(operation)
+        trait = TABLE[operation].trait
         return guesses.basis_of(failure.shape.code, operation, trait=trait, is_fixed=is_fixed)
 
     def ask(self, used: Collection[str]) -> None:
@@ -201,15 +198,16 @@ class MethodSamples:
         """Yield the shapes with each method that may be the operation, and each way to call it."""
         store = self.calls.store
         known = self.calls.shape
+        parameters = TABLE[operation].parameters
         for name in method_names.candidates(store, operation, self._declared):
             if name in known.methods.values() and operation not in self._declared:
                 continue
             method = getattr(store, name)
             shape = _with_method(known, operation, name, method, self._durations)
-            if operation in ("get_many", "delete_many") and method_names.takes_any_number(method):
+            if Parameter.KEYS in parameters and method_names.takes_any_number(method):
                 yield dataclasses.replace(shape, spread=shape.spread | {operation})
             yield shape
-            if operation == "set_many":
+            if Parameter.PAIRS in parameters:
                 yield dataclasses.replace(shape, takes_pairs=True)
             elif operation == "expire":
                 for unit in {known.units["expire"], Unit.TIMEDELTA} - {shape.units["expire"]}:
@@ -228,7 +226,10 @@ class MethodSamples:
         with recorded.recording() as made, contextlib.suppress(Exception):
             for key, value in _PAIRS:
                 calls.set(key, value, None)
-            shown = _SAMPLES[operation](calls, is_sure)
+            if TABLE[operation].is_plain:
+                shown = _kept_if(_shows_plain(TABLE[operation], calls, is_sure=is_sure), calls)
+            else:
+                shown = _SAMPLES[operation](calls, is_sure)
         _forget(calls)
         if shown is not None:
             self.calls = shown
@@ -267,7 +268,7 @@ class MethodSamples:
             calls.set_briefly(*_PAIRS[0])
             seconds = 1 if calls.shape.sets_deadlines else features.lifetime
             calls.timeline.wait(seconds + max(features.precision, 1))
-            calls.sweep()
+            calls.ask("sweep")
             is_observed = not any(map(calls.raw, counts))
         _forget(calls)
         return self._sampler.owes(Trait.COMPLETE_SWEEP, is_observed=is_observed)
@@ -299,18 +300,14 @@ class MethodSamples:
         """Raise BrokenSampleError if the store has lost an operation that it has had."""
         if self._declared.get(operation) == "":
             return
-        evidence = f"the store has no {method_names.call_of(operation)}"
+        evidence = f"the store has no {TABLE[operation].signature}"
         if operation in OF_WHOLE_STORE and not is_private:
             evidence = f"a new store has data, so that {operation} cannot be tested"
         self._sampler.require(
-            _trait_of(operation),
+            TABLE[operation].trait,
             is_observed=operation in self.calls.shape.methods and operation not in self._unproven,
             evidence=evidence,
         )
-
-
-def _trait_of(operation: str) -> Trait:
-    return Trait(operation.replace("_", "-"))
 
 
 def _counts_keys(calls: Calls) -> bool:
@@ -318,7 +315,8 @@ def _counts_keys(calls: Calls) -> bool:
     calls.set(*_PAIRS[0], None)
     with_key = calls.raw("length")
     calls.delete(_KEYS[0])
-    return calls.shape.methods["length"] == "__len__" or with_key == calls.raw("length") + 1
+    is_sure = method_names.is_sure(calls.store, "length", calls.shape.methods["length"])
+    return is_sure or with_key == calls.raw("length") + 1
 
 
 def _with_method(
@@ -326,7 +324,7 @@ def _with_method(
 ) -> Shape:
     bindings = dict(shape.bindings)
     units = dict(shape.units)
-    count = len(method_names.USUAL[operation].parameters)
+    count = len(TABLE[operation].leading)
     found = binding.match(method, roles, leading=count)
     durations = found.leading[1:] if operation == "expire" else ()
     if operation in WRITES:
@@ -354,7 +352,19 @@ def _read(calls: Calls) -> list[object]:
     return [*map(calls.get, _KEYS)]
 
 
-# Each sample gets a store with `_PAIRS`, and returns it with what it has learned, or else None.
+def _shows_plain(row: StoreRow, calls: Calls, *, is_sure: bool) -> bool:
+    """Return whether a plain operation finds the first key. A guess must also act as it should."""
+    if row.result is not Result.VALUE:
+        is_there = calls.raw(row.name, _KEYS[0])
+        return isinstance(is_there, int) and is_there > 0
+    if calls.ask(row.name, _KEYS[0]) != _VALUES[0]:
+        return False
+    if row.removes_key:
+        return is_sure or calls.get(_KEYS[0]) is None
+    return is_sure or (_read(calls) == _VALUES and calls.ask(row.name, _MISSING) is None)
+
+
+# Each other sample gets a store with `_PAIRS`, and returns it with what it has learned, or None.
 
 
 def _expire(calls: Calls, is_sure: bool) -> Calls | None:
@@ -362,7 +372,7 @@ def _expire(calls: Calls, is_sure: bool) -> Calls | None:
     durations = binding.match(method, (), leading=2).leading[1:]
 
     def expire(calls: Calls, seconds: int) -> None:
-        calls.expire(_KEYS[0], seconds)
+        calls.ask("expire", _KEYS[0], seconds)
 
     is_named = any(map(TIME_TO_LIVE.fits, durations))
     return _kept_if(_sets_deadline(calls, expire, is_sure=is_sure or is_named), calls)
@@ -414,7 +424,8 @@ def _incr(calls: Calls, is_sure: bool) -> Calls | None:
     # Some stores have counters that are separate from their values.
     if total == first or calls.get(_MISSING) != str(total):
         return None
-    is_sure = (is_sure or name != "add") and not any(map(TIME_TO_LIVE.fits, amounts))
+    is_sure = is_sure or not method_names.is_shared(name)
+    is_sure = is_sure and not any(map(TIME_TO_LIVE.fits, amounts))
     return _kept_if(is_sure or total == 2 + 3, calls.changed(counter_type=None))
 
 
@@ -430,29 +441,17 @@ def _add(calls: Calls, is_sure: bool) -> Calls | None:
     return calls
 
 
-def _contains(calls: Calls, _is_sure: bool) -> Calls | None:
-    is_there = calls.raw("contains", _KEYS[0])
-    return _kept_if(isinstance(is_there, int) and is_there > 0, calls)
-
-
-def _pop(calls: Calls, is_sure: bool) -> Calls | None:
-    has_value = calls.pop(_KEYS[0]) == _VALUES[0]
-    if not has_value:
-        return None
-    return _kept_if(is_sure or calls.get(_KEYS[0]) is None, calls)
-
-
 def _length(calls: Calls, is_sure: bool) -> Calls | None:
-    before = calls.length()
+    before = calls.ask("length")
     calls.delete(_KEYS[0])
-    after = calls.length()
+    after = calls.ask("length")
     return _kept_if((before, after) == (2, 1) or (is_sure and before != after), calls)
 
 
 def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Calls | None]:
     def sample(calls: Calls, is_sure: bool) -> Calls | None:
         # A store may list its keys with a prefix, or its values in a wrapper.
-        listed = {*getattr(calls, operation)()}
+        listed = {*calls.ask(operation)}
         if is_sure:
             return _kept_if(bool(listed) and listed <= {*expected}, calls)
         return _kept_if(listed == {*expected}, calls)
@@ -461,14 +460,14 @@ def _listing(operation: str, expected: list[Any]) -> Callable[[Calls, bool], Cal
 
 
 def _clear(calls: Calls, is_sure: bool) -> Calls | None:
-    calls.clear()
+    calls.ask("clear")
     if is_sure:
         return _kept_if(None in _read(calls), calls)
     return _kept_if(_read(calls) == [None, None] and _still_works(calls), calls)
 
 
 def _sweep(calls: Calls, is_sure: bool) -> Calls | None:
-    calls.sweep()
+    calls.ask("sweep")
     if is_sure:
         return calls
     return _kept_if(_read(calls) == _VALUES and _still_works(calls), calls)
@@ -501,12 +500,12 @@ def _set_many(calls: Calls, is_sure: bool) -> Calls | None:
 
 
 def _delete_many(calls: Calls, _is_sure: bool) -> Calls | None:
-    calls.delete_many(_KEYS)
+    calls.ask("delete_many", _KEYS)
     return _kept_if(None in _read(calls), calls)
 
 
 def _commit(calls: Calls, _is_sure: bool) -> Calls | None:
-    calls.commit()
+    calls.ask("commit")
     return calls
 
 
@@ -515,8 +514,6 @@ _SAMPLES: Final[Mapping[str, Callable[[Calls, bool], Calls | None]]] = {
     "ttl": _ttl,
     "incr": _incr,
     "add": _add,
-    "contains": _contains,
-    "pop": _pop,
     "length": _length,
     "keys": _listing("keys", [*_KEYS]),
     "values": _listing("values", _VALUES),

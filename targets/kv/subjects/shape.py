@@ -9,32 +9,31 @@ import dataclasses
 import functools
 import math
 import re
-from collections.abc import AsyncIterable, Callable, Iterable, Mapping, Sequence, Sized
+from collections.abc import AsyncIterable, Iterable, Mapping, Sequence, Sized
 from typing import Any, Final
 
 from fuzzfarm.targets.kit.binding import Binding
 from fuzzfarm.targets.kit.call_writer import collected
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
-from fuzzfarm.targets.kit.program_code import ProgramCode
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.kv.interface import (
+from fuzzfarm.targets.kv.checks.operation_table import (
     LISTINGS,
-    OF_WHOLE_STORE,
-    REJECTED,
-    UNKNOWN,
-    Implementation,
-    Operations,
-    Pairs,
+    TABLE,
+    WRITES,
+    Parameter,
+    Result,
 )
+from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Aliases, Features, Pairs
 from fuzzfarm.targets.kv.subjects.durations import Unit
+from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.results import RejectionError
 
-WRITES: Final = ("set", "add", "set_many")
-"""The operations whose last argument is a time to live, or None."""
 is_number: Final = re.compile(r"0|[1-9][0-9]*").fullmatch
 """Returns a match if a value is one that a counter can have."""
 MARKER_SHAPE: Final = ", with a marker for a missing key"
+NO_NUMBER: Final = (ValueError, TypeError, OverflowError)
+"""The errors with which `incr` may reject a value that is no number, or is too large."""
 _SHOWN: Final = 60
 _UNTIMED: Final = Binding()
 
@@ -80,15 +79,14 @@ class Shape:
         name = f"{self.methods['set']}({types}), {self.methods['get']}, {self.methods['delete']}"
         return name if self.marker is None else name + MARKER_SHAPE
 
-    @property
-    def timed(self) -> frozenset[str]:
-        """The writes that take a time to live."""
-        return frozenset(name for name, found in self.bindings.items() if found.takes("ttl"))
+    def takes_ttl(self, name: str) -> bool:
+        """Return whether an operation is a write that takes a time to live."""
+        return self.bindings.get(name, _UNTIMED).takes("ttl")
 
     @property
     def sets_expiry(self) -> bool:
         """Whether `set` takes a time to live."""
-        return self.bindings["set"].takes("ttl")
+        return self.takes_ttl("set")
 
     @property
     def sets_deadlines(self) -> bool:
@@ -96,10 +94,9 @@ class Shape:
         return self.sets_expiry or "expire" in self.methods
 
     @property
-    def has_wall_clock(self) -> bool:
-        """Whether the store picks its clocks. It may take one that it is given as monotonic."""
-        given = (*self.make.args, *self.make.keywords.values())
-        return not (isinstance(self.code, ProgramCode) or any(map(callable, given)))
+    def is_given_clock(self) -> bool:
+        """Whether the constructor gets a clock, which it may take as monotonic."""
+        return any(map(callable, (*self.make.args, *self.make.keywords.values())))
 
     def fitted_key(self, text: str) -> str:
         """Return the model's key for any text."""
@@ -135,64 +132,105 @@ class Shape:
             return stored.encode()
         return stored
 
-    def encoded(self, name: str, *arguments: Any) -> list[object]:
-        """Return the leading arguments of an operation in the store's types."""
-        match name:
-            case "set" | "add":
-                return [self.key(arguments[0]), self.stored(arguments[1])]
-            case "expire":
-                return [self.key(arguments[0]), self.units[name].of(arguments[1])]
-            case "get_many" | "delete_many":
-                keys = [*map(self.key, arguments[0])]
-                return keys if name in self.spread else [keys]
-            case "set_many":
-                pairs = [(self.key(key), self.stored(value)) for key, value in arguments[0]]
-                return [pairs if self.takes_pairs else dict(pairs)]
-        return [*map(self.key, arguments[:1]), *arguments[1:]]
-
-    def bind(
-        self, method: Callable[..., Any], name: str, *arguments: Any
-    ) -> functools.partial[Any]:
-        """Return the call of the method for an operation."""
+    def arguments_for(self, name: str, *arguments: Any) -> tuple[list[object], dict[str, object]]:
+        """Return the positional arguments and the keywords that the store gets for an operation."""
+        leading: list[object] = []
         values = {}
-        if name in WRITES and arguments[-1] is not None:
-            values["ttl"] = self.units[name].of(arguments[-1])
-        return self.bindings.get(name, _UNTIMED).bind(
-            method, values, *self.encoded(name, *arguments)
-        )
+        for parameter, argument in zip(TABLE[name].parameters, arguments, strict=True):
+            match parameter:
+                case Parameter.KEY:
+                    leading.append(self.key(argument))
+                case Parameter.VALUE:
+                    leading.append(self.stored(argument))
+                case Parameter.TTL if argument is not None:
+                    values["ttl"] = self.units[name].of(argument)
+                case Parameter.SECONDS:
+                    leading.append(self.units[name].of(argument))
+                case Parameter.BY:
+                    leading.append(argument)
+                case Parameter.KEYS:
+                    keys = [*map(self.key, argument)]
+                    leading += keys if name in self.spread else [keys]
+                case Parameter.PAIRS:
+                    pairs = [(self.key(key), self.stored(value)) for key, value in argument]
+                    leading.append(pairs if self.takes_pairs else dict(pairs))
+        return self.bindings.get(name, _UNTIMED).arguments(values, *leading)
+
+    def call_for(self, name: str, *arguments: Any) -> Call:
+        """Return the record of an operation's call. It names the attribute, not the function."""
+        positional, keywords = self.arguments_for(name, *arguments)
+        return Call(self.methods[name], tuple(positional), keywords)
 
     def spelled(self, name: str, *arguments: Any) -> str:
-        """Return a call as the user would write it, without the ends of long values."""
-        call = self.bind(print, name, *arguments)  # only to get the arguments
-        words = [*map(brief, call.args)]
-        words += (f"{keyword}={value!r}" for keyword, value in call.keywords.items())
+        """Return a call for a message, without the ends of long values."""
+        positional, keywords = self.arguments_for(name, *arguments)
+        words = [*map(brief, positional)]
+        words += (f"{keyword}={value!r}" for keyword, value in keywords.items())
         return f"{self.methods[name].strip('_')}({', '.join(words)})"
-
-    def open(self, timeline: Timeline) -> Operations:
-        """Return the operations of a new store."""
-        calls = self.calls(timeline)
-        return Operations(
-            **{name: getattr(calls, name) for name in self.methods},
-            close=calls.instance.close,
-            reopen=calls.instance.reopen,
-            reopen_unclosed=calls.instance.reopen_unclosed,
-        )
 
     def calls(self, timeline: Timeline) -> Calls:
         """Return a new store, which is closed with the timeline."""
         return Calls(self, timeline, self.life.open(self.make, timeline))
 
 
-@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
-class OwnStore(Implementation):
-    """The user's store, with the shape from which a finding writes its calls."""
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class OwnStore:
+    """The user's store, with all that its samples have shown."""
 
     shape: Shape
+    features: Features
+    former_operations: frozenset[str]
+    """The operations that the former machine has recognized, by the fewer names that it knew."""
+    is_private: bool
+    """Whether a new store is empty, and shares no data with others."""
+    longest: int
+    """The size in bytes of the entries of which the store has shown to hold a few."""
+    takes_path: bool
+    takes_memory_limit: bool
+    is_program: bool
+    is_asynchronous: bool
+    sweeps_completely: bool
+    has_timers: bool
+    """Whether it has threads that wait for a time."""
+    runs_timers: bool
+    """Whether those waits take virtual time."""
+    parks_threads: bool
+    """Whether its threads would otherwise go on waking in real time, after their test case."""
+    aliases: Mapping[Aliases, OwnStore] = dataclasses.field(default_factory=dict)
+    """The same store, called through its second methods."""
+    is_small: bool = False
+    """Whether it is made with a small capacity or memory limit, whose exact meaning is unknown."""
+    is_strict: bool = False
+    """Whether it owes what only some dialects promise, because its base is asked the same."""
+
+    @functools.cached_property
+    def operations(self) -> frozenset[str]:
+        """The names of the operations that it has."""
+        return frozenset(self.shape.methods)
+
+    @functools.cached_property
+    def has_expiry(self) -> bool:
+        """Whether its keys can expire."""
+        return self.shape.sets_deadlines or bool(self.features.lifetime)
+
+    def fitted_ttl(self, name: str, ttl: float | None) -> float | None:
+        """Return the time to live that an operation can take. Glue may read it as unsigned."""
+        if ttl is None or (name in WRITES and not self.shape.takes_ttl(name)):
+            return None
+        return max(ttl, 0) if self.is_program else ttl
+
+    def timeline(self, kind: type[Timeline] = Timeline) -> Timeline:
+        """Return the virtual time for one test case."""
+        return kind(
+            is_asynchronous=self.is_asynchronous,
+            has_threads=self.runs_timers,
+            parks_threads=self.parks_threads,
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Calls:
-    """One store of the user's, whose results are converted to those of `Operations`."""
+    """One store of the user's, whose results are converted to the model's terms."""
 
     shape: Shape
     timeline: Timeline
@@ -209,7 +247,22 @@ class Calls:
 
     def bound(self, name: str, *arguments: Any) -> functools.partial[Any]:
         """Return the call of the user's method for an operation with the model's arguments."""
-        return self.shape.bind(getattr(self.store, self.shape.methods[name]), name, *arguments)
+        positional, keywords = self.shape.arguments_for(name, *arguments)
+        method = getattr(self.store, self.shape.methods[name])
+        return functools.partial(method, *positional, **keywords)
+
+    def ask(self, name: str, *arguments: Any) -> Any:
+        """Make an operation, and return its result in the model's terms."""
+        match TABLE[name].result:
+            case Result.VALUE:
+                return self._value(self.raw(name, *arguments))
+            case Result.PRESENCE:
+                return _is_true(self.raw(name, *arguments))
+            case Result.REPORT:
+                return self._existed(name, self.raw(name, *arguments))
+            case Result.OWN:
+                return getattr(self, name)(*arguments)
+        return self.raw(name, *arguments)
 
     def raw(self, name: str, *arguments: Any) -> Any:
         """Return the store's own result, or REJECTED. An iterator is read into a list."""
@@ -220,7 +273,7 @@ class Calls:
                 collect = collected if isinstance(result, AsyncIterable) else list
                 result = call(collect, result)
         except RejectionError as rejection:
-            if name in OF_WHOLE_STORE or name == "commit":  # there is no argument to reject
+            if not arguments:  # there is no argument to reject
                 raise rejection.error from None
             is_operator = self.shape.methods[name] == "__contains__"
             if is_operator and self._names_key(rejection.error, arguments):
@@ -236,7 +289,7 @@ class Calls:
         """Return whether an operation may report a missing key with KeyError."""
         if name == "get" and self.shape.methods[name] == "get":
             return not isinstance(self.store, Mapping)
-        return name not in (*WRITES, "contains")
+        return name not in WRITES and TABLE[name].result is not Result.PRESENCE
 
     def _names_key(self, error: BaseException, arguments: Sequence[Any]) -> bool:
         if not isinstance(error, KeyError) or not arguments or len(error.args) != 1:
@@ -255,7 +308,7 @@ class Calls:
 
     def get(self, key: str) -> object:
         """Return the value of a key as text, or None."""
-        return self._value(self.raw("get", key))
+        return self.ask("get", key)
 
     def set(self, key: str, value: str, ttl: float | None) -> object:
         """Write a key. Return REJECTED if the store rejects that."""
@@ -269,7 +322,7 @@ class Calls:
         """Write a key with a time to live, if the store offers that."""
         self.set(key, value, seconds if self.shape.sets_expiry else None)
         if not self.shape.sets_expiry and "expire" in self.shape.methods:
-            self.expire(key, seconds)
+            self.ask("expire", key, seconds)
 
     def add(self, key: str, value: str, ttl: float | None) -> object:
         """Write a key that is missing. Return whether that was done, or UNKNOWN or REJECTED."""
@@ -282,16 +335,12 @@ class Calls:
 
     def delete(self, key: str) -> object:
         """Remove a key. Return whether it existed, or UNKNOWN."""
-        return self._existed("delete", self.raw("delete", key))
-
-    def expire(self, key: str, seconds: float) -> object:
-        """Give a key a time to live. Return whether it existed, or UNKNOWN."""
-        return self._existed("expire", self.raw("expire", key, seconds))
+        return self.ask("delete", key)
 
     def _existed(self, name: str, result: object) -> object:
         if name not in self.shape.reporting:
             return UNKNOWN  # many stores return None whether or not the key existed
-        return result is not REJECTED and bool(result)
+        return _is_true(result)
 
     def ttl(self, key: str) -> object:
         """Return the seconds that a key has left, or None."""
@@ -304,26 +353,13 @@ class Calls:
         """Add to a counter. Return its new value, or REJECTED."""
         try:
             total = self.raw("incr", key, by)
-        except (ValueError, TypeError, OverflowError):  # the value is no number, or too large
+        except NO_NUMBER:
             if self.get(key) is None:
                 raise
             return REJECTED
         if isinstance(total, bytes | str) and total.isdigit():
             return int(total)
         return REJECTED if total is None else total
-
-    def contains(self, key: str) -> object:
-        """Return whether the store has a key."""
-        result = self.raw("contains", key)
-        return result is not REJECTED and bool(result)
-
-    def pop(self, key: str) -> object:
-        """Remove a key, and return its value as text, or None."""
-        return self._value(self.raw("pop", key))
-
-    def length(self) -> object:
-        """Return the number of keys."""
-        return self.raw("length")
 
     def keys(self) -> object:
         """Return a list of the keys."""
@@ -336,18 +372,6 @@ class Calls:
     def items(self) -> object:
         """Return a list of the keys, each with its value."""
         return [(self._key(key), self._value(value)) for key, value in self.raw("items")]
-
-    def clear(self) -> object:
-        """Remove all keys."""
-        return self.raw("clear")
-
-    def sweep(self) -> object:
-        """Remove expired keys."""
-        return self.raw("sweep")
-
-    def commit(self) -> object:
-        """Make the writes durable."""
-        return self.raw("commit")
 
     def get_many(self, keys: Sequence[str]) -> object:
         """Return a list with the value of each key as text or None, or else REJECTED."""
@@ -365,10 +389,6 @@ class Calls:
         if self.shape.batch_report not in ("", report_of(result, len(pairs))):
             return REJECTED
         return result
-
-    def delete_many(self, keys: Sequence[str]) -> object:
-        """Remove several keys. Return REJECTED if the store has stopped at one of them."""
-        return self.raw("delete_many", keys)
 
 
 def report_of(result: object, count: int) -> str:
@@ -400,6 +420,10 @@ def brief(value: object) -> str:
     if type(value) is tuple:
         return f"({', '.join(map(brief, value))})"
     return repr(value)
+
+
+def _is_true(result: object) -> bool:
+    return result is not REJECTED and bool(result)
 
 
 def _as_bytes(text: str) -> str:

@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.targets.kv.reference.faults import FAULTS
-from fuzzfarm.targets.kv.subjects.reference_store import ReferenceStore
+from fuzzfarm.targets.kv.tests.reference_store import ReferenceStore
 from fuzzfarm.targets.tests import machines, races
 from fuzzfarm.targets.tests.machine_findings import machine_of
 from fuzzfarm.targets.toolkit import faults

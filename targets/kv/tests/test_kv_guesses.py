@@ -175,7 +175,9 @@ def test_a_question_awaits_asynchronous_methods():
 
 
 def test_a_timeout_that_is_no_time_to_live_in_set_is_none_in_a_batch():
-    assert not machine_of("kv", LockTimeout)[1].timed
+    shape = machine_of("kv", LockTimeout)[1].shape
+
+    assert not any(map(shape.takes_ttl, shape.methods))
 
 
 def test_a_contradicted_guess_is_no_trait():

@@ -12,7 +12,8 @@ import pytest
 
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import COUNTS, KEEPS, LOSES, WRONG
 from fuzzfarm.targets.kv.checks.machine.stores import machine
-from fuzzfarm.targets.kv.subjects import python_client, reference_store
+from fuzzfarm.targets.kv.subjects import python_client
+from fuzzfarm.targets.kv.tests import reference_store
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.tests.own_code import jobs

@@ -12,16 +12,17 @@ from hypothesis import strategies as st
 from fuzzfarm.targets.kit.life_cycle import Instance
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import check as races
-from fuzzfarm.targets.kit.races.plans import (
-    REOPEN,
-    WAIT,
-    Contest,
-    Operations,
-    Plan,
-    plans,
-)
+from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Contest, Operations, Plan, plans
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE
+from fuzzfarm.targets.kv.checks.operation_table import (
+    OF_WHOLE_STORE,
+    STEPS,
+    TABLE,
+    Parameter,
+    Since,
+    arguments_of,
+    duration_of,
+)
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
 
 KEYS: Final = ("a", "b")
@@ -29,17 +30,8 @@ SHORT_S: Final = 2
 LONG_S: Final = 60
 MOST_FILLED: Final = 16
 _FILL: Final = "fill"
-_COMPARED: Final = frozenset(("get", "set", "delete", "expire", "incr", "add", "contains", "pop"))
+_COMPARED: Final = frozenset(row.name for row in STEPS if Parameter.KEY in row.parameters) - {"ttl"}
 """The operations on one key. Few stores promise that a batch or a count sees a single moment."""
-_SUBSTITUTES: Final = {
-    "contains": ("get",),
-    "pop": ("delete",),
-    "clear": ("delete",),
-    "delete_many": ("delete",),
-    "ttl": ("expire", "get"),
-}
-_UPDATES: Final = ("incr", "add", "set")
-"""The operations that may take the place of one which a store lacks, in order of preference."""
 
 
 def _states(key: str) -> list[Operations]:
@@ -64,6 +56,12 @@ def _calls(key: str) -> list[Operation]:
     ]
 
 
+def _later_calls(key: str) -> list[Operation]:
+    """Return the calls that come last in each choice, so that stored plans keep their meaning."""
+    rows = (row for row in STEPS if row.since is Since.LATER and row.is_plain)
+    return [Operation(row.name, (key,)) for row in rows]
+
+
 def strategy() -> st.SearchStrategy[Plan]:
     """Return the strategy for plans, which mostly use one key. It is the same for all stores."""
     main_key, other_key = KEYS
@@ -77,8 +75,8 @@ def strategy() -> st.SearchStrategy[Plan]:
         Operation("set_many", (((main_key, "4"),), None)),
         Operation("delete_many", ((main_key,),)),
     ]
-    usual = st.sampled_from(_calls(main_key))
-    rare = st.sampled_from([*_calls(other_key), *of_several])
+    usual = st.sampled_from([*_calls(main_key), *_later_calls(main_key)])
+    rare = st.sampled_from([*_calls(other_key), *of_several, *_later_calls(other_key)])
     kinds = (usual, usual, usual, rare)
     return plans(before, st.integers(0, len(kinds) - 1).flatmap(lambda index: kinds[index]))
 
@@ -96,7 +94,7 @@ def contest_of(subject: OwnStore) -> Contest:
         timeline=subject.timeline,
         open=functools.partial(_opened, subject),
         compared=_COMPARED,
-        spelled=lambda operation: subject.spelled(operation.name, *operation.arguments),
+        spelled=lambda operation: subject.shape.spelled(operation.name, *operation.arguments),
     )
 
 
@@ -113,7 +111,7 @@ def fitted(plan: Plan, subject: OwnStore) -> Plan:
         if "commit" in operations:
             after.append(Operation("commit"))
         after += [Operation(REOPEN), *reads]
-    if subject.sets_expiry or "expire" in operations:
+    if subject.shape.sets_deadlines:
         after += [Operation(WAIT, (2 * LONG_S,)), *reads]
     return dataclasses.replace(plan, after=tuple(after))
 
@@ -122,26 +120,24 @@ def _supported(
     subject: OwnStore, operations: frozenset[str], operation: Operation
 ) -> Iterator[Operation]:
     """Yield the operation, or those that come closest to it in a store that lacks it."""
-    name, arguments = operation
+    name = operation.name
+    given = arguments_of(operation)
     features = subject.features
-    key = next((argument for argument in arguments if argument in KEYS), KEYS[0])
+    key = given.get(Parameter.KEY, KEYS[0])
     if name == _FILL:  # a write of the other key then evicts the first
         count = features.capacity - 1 if features.capacity <= MOST_FILLED else 0
         yield from (Operation("set", (f"k{number}", "5", None)) for number in range(count))
     elif name == WAIT:
-        sets_deadlines = subject.sets_expiry or "expire" in operations
-        seconds = SHORT_S if sets_deadlines else features.lifetime
+        seconds = SHORT_S if subject.shape.sets_deadlines else features.lifetime
         if seconds:
             yield Operation(WAIT, (seconds + 2 * max(features.precision, 1),))
     elif name == "set" or (name == "expire" and name not in operations):
-        value = arguments[1] if name == "set" else "5"
-        yield Operation("set", (key, value, arguments[-1] if subject.sets_expiry else None))
+        ttl = subject.fitted_ttl("set", duration_of(operation))
+        yield Operation("set", (key, given.get(Parameter.VALUE, "5"), ttl))
     elif name in operations:
         yield operation
     else:
-        substitute = next(
-            other for other in _SUBSTITUTES.get(name, _UPDATES) if other in operations
-        )
+        substitute = next(other for other in TABLE[name].substitutes if other in operations)
         yield next(call for call in _calls(key) if call.name == substitute)
 
 

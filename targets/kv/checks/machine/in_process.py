@@ -1,7 +1,7 @@
 """The state machine for a store in this process, whose time is virtual.
 
 A stored test case selects rules by their positions. A rule for an operation that the store lacks is
-therefore disabled and not removed, and a new rule needs a new revision of the machine.
+therefore disabled and not removed, and a new rule has to come last, as those of `_add_rule` do.
 """
 
 from __future__ import annotations
@@ -9,10 +9,17 @@ from __future__ import annotations
 import dataclasses
 import functools
 from collections.abc import Callable, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import (
+    Bundle,
+    RuleBasedStateMachine,
+    initialize,
+    multiple,
+    precondition,
+    rule,
+)
 
 from fuzzfarm.targets.kv.checks.machine.in_process_data import (
     ANY_KEYS,
@@ -27,7 +34,9 @@ from fuzzfarm.targets.kv.checks.machine.in_process_data import (
 )
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
-from fuzzfarm.targets.kv.interface import LISTINGS, LONGEST, Aliases, Implementation
+from fuzzfarm.targets.kv.checks.operation_table import LISTINGS, STEPS, Parameter, Since, StoreRow
+from fuzzfarm.targets.kv.interface import LONGEST, Aliases
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit import costs, revisions
 
 ROUNDS: Final = 200
@@ -36,10 +45,8 @@ ROUNDS_OF_LONG: Final = 20
 """The number of the longest entries that exceeds the limit of a store which has shown one."""
 MOST_FILLED: Final = 2000
 _LOTS: Final = 32
-"""Each test case draws one of these lots, which enables the costly rules and a store's timers."""
-_TIMER_LOTS: Final = range(1, _LOTS, 2)
-_REPEAT_LOT: Final = _LOTS // 2
-_LONG_REPEAT_LOTS: Final = range(1, _LOTS, 4)
+"""The number of variants. `repeat` costs as much as ten test cases, so only one variant has it."""
+_LOT: Final = st.sampled_from(range(_LOTS))
 _CHOICES_IN_A_STEP: Final = 4
 """The cost of one call of the store, in the unit in which the search is charged."""
 _KEYS: Final = st.sampled_from(KEYS)
@@ -55,27 +62,45 @@ _READS: Final = ("contains", "length", "keys", "ttl", "items", "get_many", "valu
 _BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
+class _Variant(NamedTuple):
+    """The costly parts that one test case has, and the reads with which it ends."""
+
+    runs_timers: bool = False
+    repeats: bool = False
+    repeats_long: bool = False
+    last_reads: Sequence[str] = ()
+
+    @classmethod
+    def of(cls, lot: int, operations: frozenset[str]) -> _Variant:
+        """Decode the one number that stored test cases have for all of this."""
+        # A call costs far less than the choice of a rule, so these reads come without a step.
+        reads = [name for name in _READS if name in operations]
+        first = lot % (len(reads) + 1)
+        return cls(
+            runs_timers=lot % 2 == 1,
+            repeats=lot == _LOTS // 2,
+            repeats_long=lot % 4 == 1,
+            last_reads=reads[first : first + 2],
+        )
+
+
 def _needs(*operations: str) -> Callable[[Any], Any]:
     """Return the precondition that the store has one of these operations."""
     return precondition(lambda self: not self.subject.operations.isdisjoint(operations))
 
 
-def _expires(subject: Implementation, operations: frozenset[str]) -> bool:
-    return subject.sets_expiry or "expire" in operations or bool(subject.features.lifetime)
-
-
-_NEEDS_EXPIRY: Final = precondition(lambda self: _expires(self.subject, self.subject.operations))
+_NEEDS_EXPIRY: Final = precondition(lambda self: self.subject.has_expiry)
 
 
 class _FirstRules(RuleBasedStateMachine):
     """The rules that both revisions have. Each `key` stands for one of the test case's keys."""
 
-    subject: Implementation
+    subject: OwnStore
 
     def __init__(self) -> None:
         super().__init__()
         self._has_repeated = self._has_filled = False
-        self._last_reads: Sequence[str] = ()
+        self._variant = _Variant()
 
     @functools.cached_property
     def steps(self) -> StoreSteps:
@@ -85,7 +110,7 @@ class _FirstRules(RuleBasedStateMachine):
     def teardown(self) -> None:
         """Make the last reads, and close the store."""
         if "steps" in vars(self):
-            self.steps.finish(self._last_reads)
+            self.steps.finish(self._variant.last_reads)
 
     def _key(self, key: str) -> str:
         return self.steps.used_keys[KEYS.index(key)]
@@ -95,27 +120,11 @@ class _FirstRules(RuleBasedStateMachine):
         """Write a plain value."""
         self.steps.set(self._key(key), value, ttl)
 
-    @rule(key=_KEYS)
-    def get(self, key: str) -> None:
-        """Read a key."""
-        self.steps.get(self._key(key))
-
-    @rule(key=_KEYS)
-    def delete(self, key: str) -> None:
-        """Remove a key."""
-        self.steps.delete(self._key(key))
-
     @_needs("expire")
     @rule(key=_KEYS, seconds=_SECONDS)
     def expire(self, key: str, seconds: int) -> None:
         """Give a key a new deadline."""
         self.steps.expire(self._key(key), seconds)
-
-    @_needs("ttl")
-    @rule(key=_KEYS)
-    def ttl(self, key: str) -> None:
-        """Read the time that a key has left."""
-        self.steps.ttl(self._key(key))
 
     @_needs("incr")
     @rule(key=_KEYS, by=st.sampled_from((1, 2)))
@@ -142,7 +151,7 @@ class _FirstRules(RuleBasedStateMachine):
         self._repeat(key, value, then, ROUNDS)
 
     def may_repeat(self) -> bool:
-        """Return whether `repeat` is enabled. It costs as much as ten test cases without it."""
+        """Return whether `repeat` is enabled."""
         return not self._has_repeated
 
     def _repeat(self, key: str, value: str, then: str, rounds: int) -> None:
@@ -181,43 +190,37 @@ class FormerMachine(_FirstRules):
 class StoreMachine(_FirstRules):
     """A state machine that calls a store, and lets deadlines pass between any two calls."""
 
-    _lot = 0
-
     @initialize(data=st.data())
     def begin(self, data: st.DataObject) -> None:
-        """Open the store, after choosing the keys, the methods and the lot of this test case."""
+        """Open the store, after choosing the keys, the methods and the variant of this test case."""
         revisions.mark(data)
         keys: Sequence[str] = data.draw(ANY_KEYS)
-        self._lot = data.draw(st.sampled_from(range(_LOTS)))
+        self._variant = _Variant.of(data.draw(_LOT), self.subject.operations)
         self.subject = self.subject.aliases.get(data.draw(_ALIASES), self.subject)
-        if self.subject.has_timers and self._lot in _TIMER_LOTS:
+        if self.subject.has_timers and self._variant.runs_timers:
             self.subject = dataclasses.replace(self.subject, runs_timers=True)
         self.steps = StoreSteps(self.subject)
         if keys != KEYS and not self.subject.features.simple_keys:
             prefix = "" if self.subject.is_private else SHARED_PREFIX
-            self.steps.used_keys = [self.subject.fitted_key(prefix + key) for key in keys]
+            self.steps.used_keys = [self.subject.shape.fitted_key(prefix + key) for key in keys]
             self.steps.remove_later(self.steps.used_keys)
         if not self.subject.is_private:
             self.steps.remove_stale(self.steps.used_keys)
-        # A call costs far less than the choice of a rule, so these come without a step.
-        reads = [name for name in _READS if name in self.subject.operations]
-        first = self._lot % (len(reads) + 1)
-        self._last_reads = reads[first : first + 2]
         if data.draw(st.booleans()):
             for key, value in zip(KEYS, VALUES, strict=False):
                 self.set(key, value, None)
-        elif self.subject.has_lost_counters:
+        elif self.subject.shape.has_lost_counters:
             # Only an empty store must start a counter, and few test cases begin with `incr`.
             self.incr(KEYS[0], 1)
 
     def may_repeat(self) -> bool:
         """Return whether this is one of the few test cases with `repeat`."""
-        return self._lot == _REPEAT_LOT and super().may_repeat()
+        return self._variant.repeats and super().may_repeat()
 
     def may_repeat_long(self) -> bool:
         """Return whether the store has shown a limit, and this test case is to exhaust it."""
         has_limit = self.subject.longest < LONGEST
-        return has_limit and self._lot in _LONG_REPEAT_LOTS and not self._has_repeated
+        return has_limit and self._variant.repeats_long and not self._has_repeated
 
     @precondition(may_repeat_long)
     @rule(key=_KEYS, then=_ENDINGS)
@@ -235,13 +238,13 @@ class StoreMachine(_FirstRules):
         if overwrites:
             self.set(KEYS[0], "y", None)
         else:
-            self.get(KEYS[0])
+            self.steps.get(self._key(KEYS[0]))
         self.fill(beyond=1)
 
     @rule(key=_KEYS, value=ANY_VALUE, ttl=_ANY_TTL)
     def set_unusual(self, key: str, value: str, ttl: float | None) -> None:
         """Write a value that a careless encoding damages, with any time to live."""
-        self.steps.set(self._key(key), self.subject.fitted_value(value), ttl)
+        self.steps.set(self._key(key), self.subject.shape.fitted_value(value), ttl)
 
     @_NEEDS_EXPIRY
     @rule(key=_KEYS, value=_VALUES, seconds=_SECONDS)
@@ -260,44 +263,14 @@ class StoreMachine(_FirstRules):
     @rule(key=_KEYS, value=_MOSTLY_PLAIN, ttl=_ANY_TTL)
     def add(self, key: str, value: str, ttl: float | None) -> None:
         """Write a key unless it is there."""
-        self.steps.add(self._key(key), self.subject.fitted_value(value), ttl)
-
-    @_needs("contains")
-    @rule(key=_KEYS)
-    def contains(self, key: str) -> None:
-        """Ask whether a key is there."""
-        self.steps.contains(self._key(key))
-
-    @_needs("pop")
-    @rule(key=_KEYS)
-    def pop(self, key: str) -> None:
-        """Remove a key, and read its value."""
-        self.steps.pop(self._key(key))
-
-    @_needs("length")
-    @rule()
-    def length(self) -> None:
-        """Count the keys."""
-        self.steps.length()
+        self.steps.add(self._key(key), self.subject.shape.fitted_value(value), ttl)
 
     @_needs(*LISTINGS)
     @rule(listing=st.sampled_from(LISTINGS))
     def iterate(self, listing: str) -> None:
         """Iterate over the keys, the values or both. If the store lacks that, take what it has."""
         name = next(name for name in (listing, *LISTINGS) if name in self.subject.operations)
-        getattr(self.steps, name)()
-
-    @_needs("clear")
-    @rule()
-    def clear(self) -> None:
-        """Remove all keys."""
-        self.steps.clear()
-
-    @_needs("sweep")
-    @rule()
-    def sweep(self) -> None:
-        """Let the store remove expired keys."""
-        self.steps.sweep()
+        self.steps.take(name)
 
     @_needs("get_many")
     @rule(keys=_BATCH)
@@ -309,7 +282,7 @@ class StoreMachine(_FirstRules):
     @rule(pairs=st.lists(st.tuples(_KEYS, _MOSTLY_PLAIN), max_size=3), ttl=_ANY_TTL)
     def set_many(self, pairs: list[tuple[str, str]], ttl: float | None) -> None:
         """Write several keys."""
-        entries = {self._key(key): self.subject.fitted_value(value) for key, value in pairs}
+        entries = {self._key(key): self.subject.shape.fitted_value(value) for key, value in pairs}
         self.steps.set_many(tuple(entries.items()), ttl)
 
     @_needs("delete_many")
@@ -329,10 +302,37 @@ class StoreMachine(_FirstRules):
             self.steps.reopen()
 
 
-def machine_for(subject: Implementation) -> type[StoreMachine]:
+def _add_rule(row: StoreRow, position: int) -> None:
+    """Give the machine the rule for an operation that takes one key, or nothing."""
+    is_later = row.since is Since.LATER
+    no_values = multiple() if is_later else None
+
+    def with_key(self: _FirstRules, key: str) -> object:
+        self.steps.take(row.name, self._key(key))
+        return no_values
+
+    def without_key(self: _FirstRules) -> object:
+        self.steps.take(row.name)
+        return no_values
+
+    function: Any = with_key if row.parameters else without_key
+    function.__name__ = row.name  # stored steps name their rules
+    options: dict[str, Any] = {"key": _KEYS} if row.parameters else {}
+    if is_later:  # Hypothesis sorts rules by their targets first, so the others keep their places
+        options["target"] = Bundle(f"row{position:03}")
+    machine = _FirstRules if row.since is Since.FORMER else StoreMachine
+    setattr(machine, row.name, _needs(row.name)(rule(**options)(function)))
+
+
+for _position, _row in enumerate(STEPS):
+    if _row.parameters in ((), (Parameter.KEY,)) and _row.name not in LISTINGS:
+        _add_rule(_row, _position)
+
+
+def machine_for(subject: OwnStore) -> type[StoreMachine]:
     """Return the state machine for a store."""
     unfit = {"expire", "ttl", "incr"} - subject.former_operations
-    if not _expires(subject, subject.former_operations):
+    if "expire" in unfit and not (subject.shape.sets_expiry or subject.features.lifetime):
         unfit |= {"wait", "reach_deadline"}
     if not 0 < subject.features.capacity <= MOST_FILLED:
         unfit.add("fill")

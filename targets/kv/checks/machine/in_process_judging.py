@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import re
 import struct
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.targets.kit.operations import Log
+from fuzzfarm.targets.kit.operations import Log, Operation
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
@@ -19,16 +20,12 @@ from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     size_of,
     value_in,
 )
-from fuzzfarm.targets.kv.interface import (
-    REJECTED,
-    RESULT_TRAITS,
-    UNKNOWN,
-    Implementation,
-    Pairs,
-)
-from fuzzfarm.targets.kv.subjects.shape import WRITES, brief, is_number
+from fuzzfarm.targets.kv.checks.operation_table import GIVING_VALUES, TABLE, Result, duration_of
+from fuzzfarm.targets.kv.interface import REJECTED, RESULT_TRAITS, UNKNOWN, Pairs
+from fuzzfarm.targets.kv.subjects.shape import OwnStore, brief, is_number
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers, Owed, Returns
 from fuzzfarm.targets.toolkit.rules import Rule, watches
 
 LOSES: Final = "the store loses a key too early"
@@ -39,8 +36,9 @@ _SUMMARIES: Final = {
     "ttl": "the store reports a wrong time to live",
     "add": "add takes a live key for a missing one",
 }
-_REFUSALS: Final = (ValueError, TypeError, OverflowError, AssertionError, struct.error)
+REFUSALS: Final = (ValueError, TypeError, OverflowError, AssertionError, struct.error)
 """The errors with which any code may reject an unusual time to live."""
+WRITTEN: Final = Answers(wording="a write that succeeds")
 is_filling: Final = re.compile(r"k\d+").fullmatch
 """Returns a match for the keys that `fill` writes."""
 
@@ -48,7 +46,7 @@ is_filling: Final = re.compile(r"k\d+").fullmatch
 class StoreLog(Log):
     """The operations of a test case, with the way in which it has called the store."""
 
-    def __init__(self, subject: Implementation) -> None:
+    def __init__(self, subject: OwnStore) -> None:
         super().__init__()
         self.subject = subject
 
@@ -56,9 +54,10 @@ class StoreLog(Log):
 class JudgedStore:
     """An open store with its model, and the record of its calls."""
 
-    def __init__(self, subject: Implementation) -> None:
+    def __init__(self, subject: OwnStore) -> None:
         """Make and open a store."""
         self.subject = subject
+        self.shape = subject.shape
         self.log = StoreLog(subject)
         self.used_keys: Sequence[str] = KEYS
         self.cleans_up = not subject.is_private
@@ -66,16 +65,21 @@ class JudgedStore:
         self._room_for: dict[Pairs, bool] = {}
         with contextlib.ExitStack() as cleanup:
             timeline = self.timeline = cleanup.enter_context(subject.timeline())
-            self.store = subject.open(timeline)
+            self.store = subject.shape.calls(timeline)
             self.model = Model(subject, lambda: timeline.elapsed_s)
             self._cleanup = cleanup.pop_all()
 
     def get(self, key: str) -> object:
         """Read a key."""
-        value = self._call("get", (key,), reading)
+        value = self._call_plain("get", key)
         if value is not None:
             self.model.order.note_hit(key)
         return value
+
+    def _call_plain(self, name: str, key: str) -> object:
+        if TABLE[name].removes_key:
+            self.model.release(key)
+        return self._call(name, (key,), plain_effect(name))
 
     @property
     def _now(self) -> str:
@@ -97,12 +101,12 @@ class JudgedStore:
     def _make(self, name: str, *arguments: Any) -> object:
         """Call an operation whose result the story does not show."""
         if not self._is_quiet:
-            self._record(self.subject.spelled(name, *arguments))
+            self._record(self.shape.spelled(name, *arguments))
         self.log.add(name, *arguments)
         try:
-            return getattr(self.store, name)(*arguments)
-        except _REFUSALS:
-            if name not in (*WRITES, "expire") or is_usual(arguments[-1]):
+            return self.store.ask(name, *arguments)
+        except REFUSALS:
+            if is_usual(duration_of(Operation(name, arguments))):
                 raise
             return REJECTED
 
@@ -110,9 +114,9 @@ class JudgedStore:
         """Call an operation whose line in the story has to wait for its result."""
         self.log.add(name, *arguments)
         try:
-            return getattr(self.store, name)(*arguments)
+            return self.store.ask(name, *arguments)
         except Exception:  # the story must end with the call that failed
-            stories.add(self._now, self.subject.spelled(name, *arguments))
+            stories.add(self._now, self.shape.spelled(name, *arguments))
             raise
 
     def _call(self, name: str, arguments: tuple[Any, ...], effect: Effect) -> object:
@@ -130,24 +134,25 @@ class JudgedStore:
         correct = self.model.apply(key, result, effect)
         if not correct and self._is_quiet:
             return
-        call = self.subject.spelled(name, *arguments)
+        call = self.shape.spelled(name, *arguments)
         line = call
         if result is not UNKNOWN:
             line += f" gives {self._shown(name, result)}"
         if not correct:
             self._record(line)
             return
-        if name == "contains" or (name in ("add", "pop") and result in (None, False)):
-            self._blame(name, [key], line, tuple(correct), applied)
+        owed = Returns(tuple(correct))
+        if _may_be_wrong_like_get(name, result):
+            self._blame(name, [key], line, owed, applied)
         stories.add(self._now, line)
         expected = " or ".join(dict.fromkeys(self._shown(name, answer) for answer in correct))
         symptom = self._symptom(name, arguments, result, effect)
         summary = _SUMMARIES.get(name, symptom)
         detail = f"{call} should give {expected}"
-        raise applied.broken(Violation(summary, detail, key=symptom, facts=tuple(correct)))
+        raise applied.broken(Violation(summary, detail, key=symptom, owed=owed))
 
     def _blame(
-        self, name: str, keys: Iterable[str], line: str, facts: object, applied: Rule
+        self, name: str, keys: Iterable[str], line: str, owed: Owed, applied: Rule
     ) -> NoReturn:
         """Raise the violation for a wrong result of a call that has changed nothing.
 
@@ -159,13 +164,13 @@ class JudgedStore:
             for key in keys:
                 self.get(key)
         del self.log.operations[logged:]  # the explainer takes the last operation for the failure
-        raise applied.broken(Violation(f"{name} disagrees with get", line, facts=facts))
+        raise applied.broken(Violation(f"{name} disagrees with get", line, owed=owed))
 
     def _shown(self, name: str, result: object) -> str:
         if isinstance(result, list):
             return f"[{', '.join(self._shown(name, item) for item in result)}]"
-        if name in ("get", "pop") and isinstance(result, str):
-            return brief(self.subject.returned(result))
+        if name in GIVING_VALUES and isinstance(result, str):
+            return brief(self.shape.returned(result))
         return "an error" if result is REJECTED else repr(result)
 
     def _rule_for(self, name: str, *keys: str) -> Rule:
@@ -206,10 +211,11 @@ class JudgedStore:
         if not self._has_room(key, value):
             self._record("the store rejects that")
             return
-        stories.add(self._now, f"{self.subject.spelled('set', key, value, ttl)} is rejected")
+        stories.add(self._now, f"{self.shape.spelled('set', key, value, ttl)} is rejected")
         raise Violation(
             "the store rejects a write although it has room",
             f"a new store takes {brief(key)} with twice as much data",
+            owed=WRITTEN,
         )
 
     def _has_room(self, key: str, value: str) -> bool:
@@ -234,7 +240,7 @@ class JudgedStore:
         return self._room_for[pairs]
 
     def _fits_new_store(self, pairs: Pairs) -> bool:
-        other = self.subject.open(self.timeline)
+        other = self.shape.calls(self.timeline)
         results = [other.set(key, value, None) for key, value in pairs]
         fits = REJECTED not in results and all(other.get(key) == value for key, value in pairs)
         for key, _ in pairs:
@@ -242,6 +248,21 @@ class JudgedStore:
         return fits
 
 
-def reading(state: State) -> list[tuple[object, State]]:
-    """Return the effect of a read."""
-    return [(value_in(state), state)]
+@functools.cache
+def plain_effect(name: str) -> Effect:
+    """Return the effect that the row of a plain operation describes."""
+    row = TABLE[name]
+
+    def effect(state: State) -> list[tuple[object, State]]:
+        result = value_in(state) if row.result is Result.VALUE else state is not None
+        return [(result, None if row.removes_key else state)]
+
+    return effect
+
+
+def _may_be_wrong_like_get(name: str, result: object) -> bool:
+    """Return whether a call has left its key as it was, so that `get` can be asked about it."""
+    row = TABLE[name]
+    if row.is_plain and not row.removes_key:
+        return name != "get"
+    return name in ("add", *GIVING_VALUES) and result in (None, False)

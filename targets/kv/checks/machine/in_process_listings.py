@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from fuzzfarm.targets.kv.checks.machine.in_process_model import Listed
+from fuzzfarm.targets.toolkit.owed import Between
 
 
-class Bounds(NamedTuple):
-    """The limits of a correct result."""
+@dataclasses.dataclass(frozen=True)
+class Bounds(Between):
+    """The limits of a correct length, and of the elements of an iteration."""
 
-    least: int
-    most: int
     required: Mapping[Any, int]
     """The elements of an iteration that the result has too rarely, each with its least number."""
     allowed: Mapping[Any, int]

@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_eviction import EvictionOrder
-from fuzzfarm.targets.kv.interface import UNKNOWN, Implementation
+from fuzzfarm.targets.kv.interface import UNKNOWN
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 
 PLAIN_SIZE: Final = max(map(len, KEYS)) + max(map(len, VALUES))
 """The size in bytes of the largest entry with a plain key and a plain value."""
@@ -43,7 +44,7 @@ Effect = Callable[[State], Iterable[tuple[object, State]]]
 class Model:
     """The possible contents of a store. `now_s` returns the virtual time."""
 
-    def __init__(self, subject: Implementation, now_s: Callable[[], float]) -> None:
+    def __init__(self, subject: OwnStore, now_s: Callable[[], float]) -> None:
         features = self._features = subject.features
         self._now_s = now_s
         self._longest = subject.longest

@@ -10,30 +10,26 @@ import dataclasses
 import math
 import sys
 from collections.abc import Iterable, Sequence
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine import in_process_listings
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES, is_usual
-from fuzzfarm.targets.kv.checks.machine.in_process_judging import JudgedStore, reading
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import JudgedStore, plain_effect
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     PLAIN_SIZE,
     ExpiringValue,
     State,
     value_in,
 )
+from fuzzfarm.targets.kv.checks.operation_table import LISTINGS, OF_WHOLE_STORE, TABLE
 from fuzzfarm.targets.kv.explaining.loops import writes_of
-from fuzzfarm.targets.kv.interface import (
-    OF_WHOLE_STORE,
-    REJECTED,
-    UNKNOWN,
-    Pairs,
-    Trait,
-)
+from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Pairs, Trait
 from fuzzfarm.targets.kv.subjects.shape import brief, is_number
 from fuzzfarm.targets.toolkit import costs
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Between, Owed
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
 from fuzzfarm.targets.toolkit.rules import depends_on
 
@@ -66,13 +62,30 @@ class About:
         return f"{self.seconds:g}"
 
 
+@dataclasses.dataclass(frozen=True)
+class Batch(Owed):
+    """A value for each key of a batch of reads."""
+
+    values: Sequence[tuple[str, Sequence[str | None]]]
+    """Each key, with the values that are right for it."""
+
+
 class StoreSteps(JudgedStore):
     """One test case of a store. A step has the name and the arguments of its entry in the log."""
+
+    def take(self, name: str, *arguments: Any) -> None:
+        """Make a step. Only one that its row does not describe has a method of its name."""
+        if name in ("length", *LISTINGS):
+            self._list(name)
+        elif name != "get" and name in TABLE and TABLE[name].is_plain:
+            self._call_plain(name, *arguments)
+        else:
+            getattr(self, name)(*arguments)
 
     def attempt(self, operation: Operation) -> None:
         """Make a step without a verdict. One that raises may have had a part of its effect."""
         try:
-            getattr(self, operation.name)(*operation.arguments)
+            self.take(operation.name, *operation.arguments)
         except Violation:
             return
         except (ProgramCrash, MemoryError):
@@ -118,7 +131,7 @@ class StoreSteps(JudgedStore):
             self.get_many(tuple(self.used_keys))
         else:
             for key in self.used_keys:
-                getattr(self, name)(key)
+                self.take(name, key)
 
     def close(self) -> None:
         """Close the store. An error in that is a crash."""
@@ -191,27 +204,13 @@ class StoreSteps(JudgedStore):
         if result is REJECTED or result is False:
             result = False
             if may_be_missing and not self._has_room(key, value):
-                self._record(f"{self.subject.spelled('add', key, value, ttl)} is rejected")
+                self._record(f"{self.shape.spelled('add', key, value, ttl)} is rejected")
                 return
         self._judge(
             "add", (key, value, ttl), result, lambda state: [(state is None, state or entry)]
         )
         if may_be_missing and result is not False:
             self.model.hold(key, value, is_certain=result is True)
-
-    def contains(self, key: str) -> None:
-        """Ask whether a key is there."""
-        self._call("contains", (key,), lambda state: [(state is not None, state)])
-
-    def delete(self, key: str) -> None:
-        """Remove a key."""
-        self.model.release(key)
-        self._call("delete", (key,), lambda state: [(state is not None, None)])
-
-    def pop(self, key: str) -> None:
-        """Remove a key, and read its value."""
-        self.model.release(key)
-        self._call("pop", (key,), lambda state: [(value_in(state), None)])
 
     def expire(self, key: str, seconds: float) -> None:
         """Give a key a new deadline. That must not bring an expired key back."""
@@ -257,7 +256,7 @@ class StoreSteps(JudgedStore):
             if state is None:
                 started = (by, counter)
                 # Only a store that holds nothing cannot be full, and it may reject an unusual key.
-                if self.subject.starts_counters and not self.model.held and key in KEYS:
+                if self.shape.starts_counters and not self.model.held and key in KEYS:
                     return [started]
                 return [started, (REJECTED, None)]
             if not state.value.isdigit():
@@ -276,7 +275,7 @@ class StoreSteps(JudgedStore):
     def outlive(self, key: str, value: str, seconds: int) -> None:
         """Write a key and let it expire, so that a lazy store still has it."""
         self.set(key, value, seconds)
-        if self.subject.sets_expiry:
+        if self.shape.sets_expiry:
             self.wait(seconds + self._step_s)
         elif "expire" in self.subject.operations:
             self.expire(key, seconds)
@@ -291,14 +290,14 @@ class StoreSteps(JudgedStore):
         if values is REJECTED and (not keys or any(key not in KEYS for key in keys)):
             return  # the store need not take an unusual key, or an empty batch
         rules.ANSWERS.count()
-        correct = [[value_in(state) for state in self.model.states(key)] for key in keys]
-        line = f"{self.subject.spelled('get_many', keys)} gives {self._shown('get', values)}"
+        owed = Batch([(key, [*map(value_in, self.model.states(key))]) for key in keys])
+        line = f"{self.shape.spelled('get_many', keys)} gives {self._shown('get', values)}"
         if isinstance(values, list) and len(values) == len(keys):
             pairs = zip(keys, values, strict=True)
-            if not any(self.model.apply(key, value, reading) for key, value in pairs):
+            if not any(self.model.apply(key, value, plain_effect("get")) for key, value in pairs):
                 self._record(line)
                 return
-        self._blame("get_many", keys, line, correct, self._rule_for("get_many", *keys))
+        self._blame("get_many", keys, line, owed, self._rule_for("get_many", *keys))
 
     def set_many(self, pairs: Pairs, ttl: float | None) -> None:
         """Write several keys at once. A store that rejects the batch may have written a part."""
@@ -325,7 +324,7 @@ class StoreSteps(JudgedStore):
             self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
 
     def clear(self) -> None:
-        """Remove all keys."""
+        """Empty the store, which also frees the room of expired keys."""
         self._make("clear")
         self._remove([*self.model.held])
 
@@ -340,22 +339,6 @@ class StoreSteps(JudgedStore):
         if self.subject.sweeps_completely:
             self.model.sweep()
 
-    def length(self) -> None:
-        """Count the keys."""
-        self._list("length")
-
-    def keys(self) -> None:
-        """Iterate over the keys."""
-        self._list("keys")
-
-    def values(self) -> None:
-        """Iterate over the values."""
-        self._list("values")
-
-    def items(self) -> None:
-        """Iterate over the keys with their values."""
-        self._list("items")
-
     def _list(self, name: str) -> None:
         self.model.order.note_possible_use(*self.model.held)
         result = self._ask(name)
@@ -366,7 +349,7 @@ class StoreSteps(JudgedStore):
         if self.model.has_swept:
             applied = dataclasses.replace(applied, needs=(*applied.needs, Trait.COMPLETE_SWEEP))
         applied.count()
-        line = f"{self.subject.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
+        line = f"{self.shape.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
         if bounds := in_process_listings.broken_bounds(name, result, listed):
             if name == "length":
                 line += f", not {bounds.least}"
@@ -387,17 +370,17 @@ class StoreSteps(JudgedStore):
         depends_on("persistent", "buffered")
         self.log.add(name)
         self._record(words)
-        if self.store.commit is not None:
-            self.store.commit()
-        getattr(self.store, name)()
+        if "commit" in self.subject.operations:
+            self.store.ask("commit")
+        getattr(self.store.instance, name)()
         self.model.order.note_possible_use(*self.model.held)  # the order need not be stored
 
     def repeat(self, key: str, value: str, then: str, rounds: int) -> None:
         """Write a key many times. A store that miscounts its size then seems to be full."""
         depends_on("max-memory")
-        expires = then == "expire" and self.subject.sets_expiry
+        expires = then == "expire" and self.shape.sets_expiry
         ttl = 1 if expires else None
-        words = f"up to {rounds} times: {self.subject.spelled('set', key, value, ttl)}"
+        words = f"up to {rounds} times: {self.shape.spelled('set', key, value, ttl)}"
         if then == "delete":
             words += ", and delete it"
         elif ttl:
@@ -407,7 +390,7 @@ class StoreSteps(JudgedStore):
         def write_once() -> None:
             self.set(key, value, ttl)
             if then == "delete":
-                self.delete(key)
+                self.take("delete", key)
             elif ttl:
                 self.wait(ttl + self._step_s)
                 self.get(key)
@@ -451,7 +434,10 @@ class StoreSteps(JudgedStore):
         self.log.add("count")
         with rules.CAPACITY:
             if count > capacity:
-                raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
+                owed = Between(0, capacity, wording=f"at most {capacity} keys")
+                raise Violation(
+                    "the store exceeds its capacity", expected=capacity, actual=count, owed=owed
+                )
 
 
 def _is_clear_cut(value: str) -> bool:

@@ -21,11 +21,11 @@ from fuzzfarm.targets.kv.checks.machine.steps import (
     words,
 )
 from fuzzfarm.targets.kv.checks.sending import CommandServer
-from fuzzfarm.targets.kv.interface import Implementation
 from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.subjects.python_client import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, watched
+from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
@@ -150,9 +150,9 @@ class SharedServerMachine(Tidy, Served):
         return super().send_command(prefixed(words, self.store.prefix))
 
 
-def machine(subject: Pair | StoreAccess | Implementation) -> type[RuleBasedStateMachine]:
+def machine(subject: Pair | StoreAccess | OwnStore) -> type[RuleBasedStateMachine]:
     """Return the state machine class for a subject. The reference server gets a virtual clock."""
-    if isinstance(subject, Implementation):
+    if isinstance(subject, OwnStore):
         return machine_for(subject)
     store = subject.subject if isinstance(subject, Pair) else subject
     if isinstance(store, Embedded):
