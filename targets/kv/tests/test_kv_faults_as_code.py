@@ -7,7 +7,6 @@ from fuzzfarm.targets.kv.tests.reference_store import ReferenceStore
 from fuzzfarm.targets.tests import machines, races
 from fuzzfarm.targets.tests.machine_findings import machine_of
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.oracles import Violation
 
 FOUND = {
     "set-keeps-end": "",
@@ -20,7 +19,7 @@ FOUND = {
     "refused-write-says-ok": "",
     "memory-leaks": "",
 }
-"""The faults that the machine finds, each with the declarations that it needs."""
+"""The faults that `test_kv_exports.py` finds with the machine, each with the declarations that it needs."""
 RACES = {"counter-races": "incr", "condition-races": "add"}
 BEYOND_THE_INTERFACE = {
     "it needs another command": (
@@ -52,21 +51,6 @@ def test_the_reference_passes(declarations):
 @pytest.mark.integration
 def test_the_reference_has_no_race():
     assert races.searched("kv", ReferenceStore, examples=30) == {}
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize("fault", FOUND)
-def test_a_search_finds_the_fault(fault):
-    with faults.planted(fault), pytest.raises(Violation):
-        search(FOUND[fault], 2000)
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize("fault", RACES)
-def test_a_search_finds_the_race(fault):
-    key = f"concurrent: no serial order, within {RACES[fault]}"
-    with faults.planted(fault):
-        assert key in races.searched("kv", ReferenceStore, examples=600, until=key)
 
 
 @pytest.mark.integration

@@ -159,7 +159,7 @@ def test_the_test_fails_until_the_bug_is_fixed(code, declarations, bug, steps, n
     source = findings.source_of(found)
 
     assert found.needs == needs
-    assert len(source.splitlines()) <= MOST_LINES
+    assert findings.own_lines(source) <= MOST_LINES
     assert not findings.passes(source, request)
     stores.BUGS.clear()
     assert findings.passes(source, request), source
@@ -202,7 +202,7 @@ def test_every_way_of_reading_the_clock_is_replaced(tmp_path, monkeypatch):
                 continue
             found = played("kv", code, "", steps)
             source = findings.source_of(found)
-            assert len(source.splitlines()) <= MOST_LINES
+            assert findings.own_lines(source) <= MOST_LINES
             assert ("time.sleep(" in source) == (code is clocks.hidden)
             assert machine_findings.pasted(found) == found.session[-1].outcome
             tests |= {(f"{code.__name__}{bug}", value): source for value in (bug, "fixed")}

@@ -124,7 +124,8 @@ def test_a_contradicted_guess_is_a_question_until_it_is_answered(
 ):
     search(code)
     (question,) = questions()
-    assert f">>> store.{method}(" in question or f"(store.{method}(" in question
+    call = "store[" if method == "__getitem__" else f"store.{method}("
+    assert f">>> {call}" in question or f"({call}" in question
     assert f"{method}(), " not in remarks.describe().partition(remarks.QUESTION)[0]
 
     remarks._counts.clear()

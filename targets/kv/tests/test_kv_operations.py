@@ -14,10 +14,9 @@ from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
 from fuzzfarm.targets.kv.tests import usual_stores as stores
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.tests import findings, machines
-from fuzzfarm.targets.tests.machine_findings import MOST_LINES, machine_of, played, searched
+from fuzzfarm.targets.tests import machines
+from fuzzfarm.targets.tests.machine_findings import machine_of, played, searched
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.oracles import Violation
 
 RENAMED = "methods.get=fetch&methods.delete=forget&methods.touch=prolong"
 BUGS = {
@@ -28,7 +27,7 @@ BUGS = {
         *("deletes-while-iterating", "clear-keeps-timed", "sweeps-early", "sweep-stops"),
         *("batch-sees-expired", "batch-ignores-ttl", "batch-stops"),
     ),
-    # Without the declaration, this is a question: see `test_kv_guesses.py`.
+    # Without the declaration, this is a question: see `test_kv_exports.py`.
     (stores.Cache, "provides=set-many"): ("batch-writes-nothing",),
     (stores.Renamed, RENAMED): ("touch-revives",),
     (stores.Recent, "capacity=4&evicts=lru"): ("read-is-no-use", "overwrite-is-no-use"),
@@ -53,35 +52,6 @@ def search(code, declarations="", examples=60):
 @pytest.mark.parametrize(("code", "declarations"), BUGS)
 def test_a_correct_store_passes(code, declarations):
     search(code, declarations)
-
-
-@pytest.mark.integration
-@pytest.mark.core_cases("add-sees-expired", "strips", "buffers", "read-is-no-use")
-@pytest.mark.parametrize(
-    ("subject", "bug"),
-    [pytest.param(subject, bug, id=bug) for subject, bugs in BUGS.items() for bug in bugs],
-)
-def test_a_bug_is_found_and_its_test_guards_the_fix(subject, bug, request):
-    stores.BUGS.add(bug)
-    source = findings.source_of(searched("kv", *subject, examples=3000))
-
-    assert len(source.splitlines()) <= MOST_LINES
-    assert not findings.passes(source, request), source
-    stores.BUGS.clear()
-    assert findings.passes(source, request), source
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize("bug", stores.KEY_BUGS)
-def test_some_similar_keys_are_confused_by_a_careless_store(bug, monkeypatch):
-    def search_each_set():  # Hypothesis's own search rarely changes a first choice
-        for keys in SIMILAR_KEYS:
-            monkeypatch.setattr(in_process, "ANY_KEYS", st.just(keys))
-            search(stores.Plain, examples=15)
-
-    stores.BUGS.add(bug)
-    with pytest.raises(Violation):
-        search_each_set()
 
 
 @pytest.mark.integration

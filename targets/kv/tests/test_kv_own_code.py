@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from fuzzfarm.targets.kv.checks.machine.in_process_judging import COUNTS, KEEPS, LOSES, WRONG
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import LOSES
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.subjects import python_client
 from fuzzfarm.targets.kv.tests import reference_store
@@ -254,30 +254,6 @@ def search(code, declarations="", examples=40):
 )
 def test_a_correct_store_passes(code, declarations):
     search(code, declarations)
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    ("code", "declarations", "bug", "message"),
-    [
-        (Lazy, "", "stale", LOSES),
-        (Lazy, "", "revive", KEEPS),
-        (Lazy, "", "counts", COUNTS),
-        (Lazy, "", "ignores-by", WRONG),
-        (Lazy, "", "leak", "rejects a write although it has room"),
-        (Lazy, "precision=0", "late", f"{KEEPS}|{COUNTS}"),
-        (InMilliseconds, "", "stale", LOSES),
-        (WithDurations, "", "revive", KEEPS),
-        (released, "", "revive", KEEPS),
-        (WithTimers, "", "stale", LOSES),
-        (Small, "capacity=4", "larger", "exceeds its capacity"),
-        (Small, "capacity=4", "smaller", LOSES),
-    ],
-)
-def test_a_bug_is_found(code, declarations, bug, message, monkeypatch):
-    monkeypatch.setitem(globals(), "BUGS", {bug})
-    with pytest.raises(Violation, match=message):
-        search(code, declarations, examples=300)
 
 
 @pytest.mark.integration

@@ -192,7 +192,7 @@ class StoreMachine(_FirstRules):
 
     @initialize(data=st.data())
     def begin(self, data: st.DataObject) -> None:
-        """Open the store, after choosing the keys, the methods and the variant of this test case."""
+        """Open the store, after choosing the keys, the methods and the variant of this case."""
         revisions.mark(data)
         keys: Sequence[str] = data.draw(ANY_KEYS)
         self._variant = _Variant.of(data.draw(_LOT), self.subject.operations)
@@ -305,7 +305,7 @@ class StoreMachine(_FirstRules):
 def _add_rule(row: StoreRow, position: int) -> None:
     """Give the machine the rule for an operation that takes one key, or nothing."""
     is_later = row.since is Since.LATER
-    no_values = multiple() if is_later else None
+    no_values: object = multiple() if is_later else None
 
     def with_key(self: _FirstRules, key: str) -> object:
         self.steps.take(row.name, self._key(key))
@@ -321,7 +321,8 @@ def _add_rule(row: StoreRow, position: int) -> None:
     if is_later:  # Hypothesis sorts rules by their targets first, so the others keep their places
         options["target"] = Bundle(f"row{position:03}")
     machine = _FirstRules if row.since is Since.FORMER else StoreMachine
-    setattr(machine, row.name, _needs(row.name)(rule(**options)(function)))
+    as_rule: Callable[[Any], Any] = rule(**options)
+    setattr(machine, row.name, _needs(row.name)(as_rule(function)))
 
 
 for _position, _row in enumerate(STEPS):

@@ -1,0 +1,152 @@
+"""Every planted bug of a store is found, and its exported test gives the verdict of the replay."""
+
+import collections
+import functools
+
+import pytest
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.kit.races import threads
+from fuzzfarm.targets.kv.checks.machine import in_process
+from fuzzfarm.targets.kv.checks.machine.in_process_data import SIMILAR_KEYS
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import COUNTS, KEEPS, LOSES, WRONG
+from fuzzfarm.targets.kv.tests import racing, test_kv_findings, usual_stores
+from fuzzfarm.targets.kv.tests import test_kv_own_code as own
+from fuzzfarm.targets.kv.tests.reference_store import ReferenceStore
+from fuzzfarm.targets.kv.tests.test_kv_faults_as_code import FOUND, RACES
+from fuzzfarm.targets.kv.tests.test_kv_operations import BUGS
+from fuzzfarm.targets.kv.tests.test_kv_races import RACES as RACING_STORES
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.tests import exports, findings, machines, races
+from fuzzfarm.targets.tests.machine_findings import MOST_LINES, demonstrated, machine_of
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+pytestmark = pytest.mark.integration
+
+OWN_BUGS = [
+    (own.Lazy, "", "stale", [LOSES]),
+    (own.Lazy, "", "revive", [KEEPS]),
+    (own.Lazy, "", "counts", [COUNTS]),
+    (own.Lazy, "", "ignores-by", [WRONG]),
+    (own.Lazy, "", "leak", ["the store rejects a write although it has room"]),
+    (own.Lazy, "precision=0", "late", [KEEPS, COUNTS]),
+    (own.InMilliseconds, "", "stale", [LOSES]),
+    (own.WithDurations, "", "revive", [KEEPS]),
+    (own.released, "", "revive", [KEEPS]),
+    (own.WithTimers, "", "stale", [LOSES]),
+    (own.Small, "capacity=4", "larger", ["the store exceeds its capacity"]),
+    (own.Small, "capacity=4", "smaller", [LOSES]),
+    (test_kv_findings.Faulty, "", "empty", []),
+    (test_kv_findings.Faulty, "", "raises", []),
+    (test_kv_findings.Faulty, "", "triples", []),
+    (test_kv_findings.Faulty, "", "counts-text", []),
+    (test_kv_findings.Strict, "methods.delete=remove", "keeps", []),
+]
+"""Each store with its declarations, its bug, and the crash keys that this may have."""
+
+
+def search(machine):
+    machines.run(machine, 3000, 1)
+
+
+def exported(code, declarations, name, injecting, keys=(), search=search):
+    """Search for a bug once, and return it with the test of its first failure."""
+
+    def run():
+        try:
+            search(machine)
+        except Violation as violation:
+            assert violation.owed is not None
+            assert not keys or violation.oracle in keys
+            raise
+
+    with pytest.MonkeyPatch.context() as patching:
+        for attribute, value in injecting.items():
+            patching.setattr(attribute, value)
+        machine, subject = machine_of("kv", code, declarations)
+        source = findings.source_of(demonstrated("kv", subject, run))
+    assert findings.own_lines(source) <= MOST_LINES, source
+    return exports.Bug(f"{code.__name__}: {name}", source, [code.__module__], injecting)
+
+
+def switch(module, bug):
+    return {f"{module.__name__}.BUGS": {bug}}
+
+
+def test_the_faults_of_the_reference(tmp_path):
+    bugs = [
+        exported(ReferenceStore, declarations, fault, exports.planted(fault))
+        for fault, declarations in FOUND.items()
+    ]
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+@pytest.mark.core
+def test_the_bugs_in_the_usual_operations(tmp_path):
+    bugs = [
+        exported(*subject, bug, switch(usual_stores, bug))
+        for subject, names in BUGS.items()
+        for bug in names
+    ]
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+def test_the_bugs_that_confuse_similar_keys(tmp_path, monkeypatch):
+    def search_each_set(machine):  # Hypothesis's own search rarely changes a first choice
+        for keys in SIMILAR_KEYS:
+            monkeypatch.setattr(in_process, "ANY_KEYS", st.just(keys))
+            machines.run(machine, 15, 1)
+
+    found = functools.partial(exported, usual_stores.Plain, "", search=search_each_set)
+    bugs = [found(bug, switch(usual_stores, bug)) for bug in usual_stores.KEY_BUGS]
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+def test_the_bugs_in_stores_of_other_shapes(tmp_path):
+    bugs = [
+        exported(code, declarations, bug, switch(own, bug), keys)
+        for code, declarations, bug, keys in OWN_BUGS
+    ]
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+@pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux")
+def test_the_races(tmp_path):
+    bugs = []
+    for name, (store, fix, plan, _) in RACING_STORES.items():
+        found = races.demonstrated("kv", store, plan)
+        fixed = findings.source_of(found, (store.__name__, fix))
+        source = findings.source_of(found)
+        bugs.append(exports.Bug(name, source, [racing.__name__], fixed_source=fixed))
+    for fault, operation in RACES.items():
+        key = f"concurrent: no serial order, within {operation}"
+        injecting = exports.planted(fault)
+        with pytest.MonkeyPatch.context() as patching:
+            patching.setattr(*next(iter(injecting.items())))
+            plan = races.searched("kv", ReferenceStore, examples=600, until=key)[key]
+            source = findings.source_of(races.demonstrated("kv", ReferenceStore, plan))
+        bugs.append(exports.Bug(fault, source, [ReferenceStore.__module__], injecting))
+    assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+@pytest.mark.parametrize(
+    ("module", "code", "bug", "asked"),
+    [
+        (usual_stores, usual_stores.Cache, "batch-writes-nothing", "is set_many() meant"),
+        (own, test_kv_findings.Strict, "keeps", "is remove() meant"),
+    ],
+)
+def test_a_bug_that_needs_a_declared_method_is_a_question_without(
+    module, code, bug, asked, monkeypatch
+):
+    monkeypatch.setattr(remarks, "_counts", collections.Counter())
+    monkeypatch.setattr(module, "BUGS", {bug})
+    try:
+        machine_of("kv", code)
+    except FarmError as question:  # no check can run without `delete`
+        report = str(question)
+    else:
+        report = remarks.describe()
+
+    assert asked in report
