@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
@@ -65,7 +65,7 @@ def sentence(key: str) -> str:
 
 def violation(key: str, detail: str = "", **replies: object) -> Violation:
     """Return the violation for a crash key. `replies` may give `expected` and `actual`."""
-    typed = {name: _typed(reply) for name, reply in replies.items()}
+    typed: dict[str, Any] = {name: _typed(reply) for name, reply in replies.items()}
     return Violation(sentence(key), detail, key=key, **typed)
 
 

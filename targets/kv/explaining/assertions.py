@@ -8,7 +8,7 @@ from typing import Any
 
 from fuzzfarm.targets.kit.writing import Calls
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import WRITTEN
-from fuzzfarm.targets.kv.checks.machine.in_process_listings import Bounds
+from fuzzfarm.targets.kv.checks.machine.in_process_model import Bounds
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import About, Batch
 from fuzzfarm.targets.kv.checks.operation_table import GIVING_VALUES
 from fuzzfarm.targets.kv.interface import REJECTED
@@ -128,10 +128,10 @@ class Translation:
         words = " or ".join("an error" if total is None else str(total) for total in totals)
         if None not in totals:
             return f"int({self._call})", Returns(totals)
-        calls = {"total": self._call}
-        if len(totals) > 1:  # a store may return the number as text
-            calls["number"] = "total and int(total)"
-        return calls, Returns(totals, may_reject=True, wording=words)
+        # `int` is of no use here, because its ValueError would pass for the store's rejection.
+        texts = [str(total) for total in totals if total is not None]
+        allowed = (*totals, *texts, *map(str.encode, texts))
+        return self._call, Returns(allowed, may_reject=True, wording=words)
 
     def _time_left(self, correct: Sequence[object], *, missing_raises: bool) -> Demand:
         calls = {"left": self._call}

@@ -2,6 +2,7 @@
 
 import collections
 import functools
+import types
 
 import pytest
 from hypothesis import strategies as st
@@ -18,9 +19,10 @@ from fuzzfarm.targets.kv.tests.test_kv_operations import BUGS
 from fuzzfarm.targets.kv.tests.test_kv_races import RACES as RACING_STORES
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import exports, findings, machines, races
-from fuzzfarm.targets.tests.machine_findings import MOST_LINES, demonstrated, machine_of
+from fuzzfarm.targets.tests.machine_findings import MOST_LINES, demonstrated, machine_of, pasted
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.scripts import Step
 
 pytestmark = pytest.mark.integration
 
@@ -52,20 +54,27 @@ def search(machine):
 
 def exported(code, declarations, name, injecting, keys=(), search=search):
     """Search for a bug once, and return it with the test of its first failure."""
+    violations = []
 
     def run():
         try:
             search(machine)
         except Violation as violation:
-            assert violation.owed is not None
-            assert not keys or violation.oracle in keys
+            violations.append(violation)
             raise
 
     with pytest.MonkeyPatch.context() as patching:
         for attribute, value in injecting.items():
             patching.setattr(attribute, value)
         machine, subject = machine_of("kv", code, declarations)
-        source = findings.source_of(demonstrated("kv", subject, run))
+        found = demonstrated("kv", subject, run)
+    assert all(violation.owed for violation in violations)
+    assert not keys or violations[-1].oracle in keys
+    if code.__module__ == usual_stores.__name__:  # the other modules are slow to import
+        switching = Step(f"import {code.__module__} as stores; stores.BUGS.add({name!r})")
+        session = types.SimpleNamespace(session=[switching, *found.session])
+        assert pasted(session) == found.session[-1].outcome
+    source = findings.source_of(found)
     assert findings.own_lines(source) <= MOST_LINES, source
     return exports.Bug(f"{code.__name__}: {name}", source, [code.__module__], injecting)
 

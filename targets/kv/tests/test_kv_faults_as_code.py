@@ -19,7 +19,7 @@ FOUND = {
     "refused-write-says-ok": "",
     "memory-leaks": "",
 }
-"""The faults that `test_kv_exports.py` finds with the machine, each with the declarations that it needs."""
+"""The faults that `test_kv_exports.py` searches for, each with the declarations that it needs."""
 RACES = {"counter-races": "incr", "condition-races": "add"}
 BEYOND_THE_INTERFACE = {
     "it needs another command": (

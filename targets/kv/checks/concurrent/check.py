@@ -108,7 +108,8 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
         if stuck:
             what = "the replies" if stuck == "them" else f"the reply to {stuck}"
             raise Violation(
-                f"concurrent: no sequential order of the commands explains {what}",
+                f"no sequential order of the commands explains {what}",
                 text,
                 key=f"concurrent: no order explains {stuck}",
+                check="concurrent",
             )

@@ -5,14 +5,17 @@ A key may have several states near its deadline, or after an eviction. A result 
 
 from __future__ import annotations
 
+import collections
+import dataclasses
+import itertools
 import math
-from collections.abc import Callable, Iterable, Iterator
-from typing import Final, NamedTuple
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES, is_usual
-from fuzzfarm.targets.kv.checks.machine.in_process_eviction import EvictionOrder
 from fuzzfarm.targets.kv.interface import UNKNOWN
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
+from fuzzfarm.targets.toolkit.owed import Between
 
 PLAIN_SIZE: Final = max(map(len, KEYS)) + max(map(len, VALUES))
 """The size in bytes of the largest entry with a plain key and a plain value."""
@@ -39,6 +42,46 @@ class Listed(NamedTuple):
 State = ExpiringValue | None
 Effect = Callable[[State], Iterable[tuple[object, State]]]
 """A function that returns the correct results of a call for a state, each with the next state."""
+
+
+class EvictionOrder:
+    """The earliest and the latest place that each key may have in the queue of a store.
+
+    Stores disagree on whether calls such as `in` or `ttl` renew a key, so those only may.
+    """
+
+    def __init__(self, policy: str) -> None:
+        self._is_lru = policy == "lru"
+        self._places = itertools.count(1)
+        self._earliest: dict[str, int] = {}
+        self._latest: dict[str, int] = {}
+
+    def note_write(self, key: str, *, is_new: bool) -> None:
+        """Record a `set`. A FIFO store may leave an overwritten key in its place."""
+        self.note_possible_use(key)
+        if is_new or self._is_lru:
+            self._earliest[key] = self._latest[key]
+
+    def note_hit(self, key: str) -> None:
+        """Record a `get` that has found the key."""
+        if self._is_lru:
+            self._earliest[key] = self._latest[key] = next(self._places)
+
+    def note_possible_use(self, *keys: str) -> None:
+        """Record a call that may have renewed these keys, in any order."""
+        self._latest.update(dict.fromkeys(keys, next(self._places)))
+
+    def evictable(self, held: Collection[str], capacity: int) -> list[str]:
+        """Return the keys for which `capacity` others may be newer. More than that are held."""
+        newest = sorted((self._latest[key] for key in held), reverse=True)
+        found = []
+        for key in held:
+            # A key does not count among the others that have to be newer.
+            is_among_newest = self._latest[key] >= newest[capacity - 1]
+            last_other = newest[capacity] if is_among_newest else newest[capacity - 1]
+            if last_other > self._earliest.get(key, 0):
+                found.append(key)
+        return found
 
 
 class Model:
@@ -221,6 +264,43 @@ class Model:
             elif live:
                 found[key] = Listed(frozenset(live), is_certain=False)
         return found
+
+
+@dataclasses.dataclass(frozen=True)
+class Bounds(Between):
+    """The limits of a correct length, and of the elements of an iteration."""
+
+    required: Mapping[Any, int]
+    """The elements of an iteration that the result has too rarely, each with its least number."""
+    allowed: Mapping[Any, int]
+    """All elements that an iteration may have, each with its greatest number."""
+
+
+def broken_bounds(name: str, result: Any, listed: Mapping[str, Listed]) -> Bounds | None:
+    """Return the bounds for the result of `length`, `keys`, `values` or `items`, if it is wrong."""
+    least = sum(entry.is_certain for entry in listed.values())
+    most = len(listed)
+    if name == "length":
+        is_right = isinstance(result, int) and least <= result <= most
+        return None if is_right else Bounds(least, most, {}, {})
+    required: collections.Counter[object] = collections.Counter()
+    allowed: collections.Counter[object] = collections.Counter()
+    for key, entry in listed.items():
+        elements = _elements(name, key, entry)
+        allowed.update(elements)
+        if entry.is_certain and len(elements) == 1:
+            required.update(elements)
+    found = collections.Counter(result)
+    if required <= found <= allowed and least <= len(result) <= most:
+        return None
+    return Bounds(least, most, {item: required[item] for item in required - found}, allowed)
+
+
+def _elements(name: str, key: str, entry: Listed) -> list[object]:
+    """Return the forms in which an iteration may yield a key."""
+    if name == "keys":
+        return [key]
+    return [value if name == "values" else (key, value) for value in sorted(entry.values, key=str)]
 
 
 def value_in(state: State) -> str | None:

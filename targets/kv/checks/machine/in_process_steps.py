@@ -14,13 +14,13 @@ from typing import Any, Final
 
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kv.checks import rules
-from fuzzfarm.targets.kv.checks.machine import in_process_listings
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES, is_usual
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import JudgedStore, plain_effect
 from fuzzfarm.targets.kv.checks.machine.in_process_model import (
     PLAIN_SIZE,
     ExpiringValue,
     State,
+    broken_bounds,
     value_in,
 )
 from fuzzfarm.targets.kv.checks.operation_table import LISTINGS, OF_WHOLE_STORE, TABLE
@@ -350,7 +350,7 @@ class StoreSteps(JudgedStore):
             applied = dataclasses.replace(applied, needs=(*applied.needs, Trait.COMPLETE_SWEEP))
         applied.count()
         line = f"{self.shape.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
-        if bounds := in_process_listings.broken_bounds(name, result, listed):
+        if bounds := broken_bounds(name, result, listed):
             if name == "length":
                 line += f", not {bounds.least}"
                 if bounds.most > bounds.least:

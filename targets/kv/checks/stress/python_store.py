@@ -40,8 +40,9 @@ def storm(store: Own, scale: float) -> str:
             found = client.get(name)
             if found != b"value %d" % key:
                 raise Violation(
-                    "stress: storm: a value is lost or wrong",
+                    "storm: a value is lost or wrong",
                     f"key {name!r}",
+                    check="stress",
                     expected=b"value %d" % key,
                     actual=found,
                 )
@@ -78,9 +79,10 @@ def ends(store: Own, scale: float) -> str:
             late = [key for key in late if client.get(key) is not None]
             if late and deadline.is_over(waited_s):
                 raise Violation(
-                    "stress: ends: a key expires too late",
+                    "ends: a key expires too late",
                     f"{len(late)} of {count} keys still exist {LATE_MS} ms after the last expiry",
                     key="stress: ends: a key outlives its end",
+                    check="stress",
                 )
     deadline.require_measured()
     return f"{count} keys, all gone {LATE_S * 1000:.0f} ms after the last expiry"
