@@ -46,7 +46,8 @@ ROUNDS_OF_LONG: Final = 20
 MOST_FILLED: Final = 2000
 _LOTS: Final = 32
 """The number of variants. `repeat` costs as much as ten test cases, so only one variant has it."""
-_LOT: Final = st.sampled_from(range(_LOTS))
+_LOT: Final = st.sampled_from(range(2 * _LOTS))
+"""The second half has the later operations too. No test case of an earlier release has drawn it."""
 _CHOICES_IN_A_STEP: Final = 4
 """The cost of one call of the store, in the unit in which the search is charged."""
 _KEYS: Final = st.sampled_from(KEYS)
@@ -59,6 +60,9 @@ _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
 _ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
 _READS: Final = ("contains", "length", "keys", "ttl", "items", "get_many", "values")
+_LATER_READS: Final = tuple(
+    row.name for row in STEPS if row.since is Since.LATER and row.is_plain and not row.removes_key
+)
 _BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
@@ -68,18 +72,22 @@ class _Variant(NamedTuple):
     runs_timers: bool = False
     repeats: bool = False
     repeats_long: bool = False
+    has_later_rules: bool = False
     last_reads: Sequence[str] = ()
 
     @classmethod
     def of(cls, lot: int, operations: frozenset[str]) -> _Variant:
         """Decode the one number that stored test cases have for all of this."""
+        half, lot = divmod(lot, _LOTS)
         # A call costs far less than the choice of a rule, so these reads come without a step.
-        reads = [name for name in _READS if name in operations]
+        offered = (*_READS, *_LATER_READS) if half else _READS
+        reads = [name for name in offered if name in operations]
         first = lot % (len(reads) + 1)
         return cls(
             runs_timers=lot % 2 == 1,
             repeats=lot == _LOTS // 2,
             repeats_long=lot % 4 == 1,
+            has_later_rules=half == 1,
             last_reads=reads[first : first + 2],
         )
 
@@ -320,6 +328,7 @@ def _add_rule(row: StoreRow, position: int) -> None:
     options: dict[str, Any] = {"key": _KEYS} if row.parameters else {}
     if is_later:  # Hypothesis sorts rules by their targets first, so the others keep their places
         options["target"] = Bundle(f"row{position:03}")
+        function = precondition(lambda self: self._variant.has_later_rules)(function)
     machine = _FirstRules if row.since is Since.FORMER else StoreMachine
     as_rule: Callable[[Any], Any] = rule(**options)
     setattr(machine, row.name, _needs(row.name)(as_rule(function)))
