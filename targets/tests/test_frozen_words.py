@@ -15,7 +15,7 @@ WORDS = {
     "path": (62, 0x547BA495),
     "mysql": (166, 0x788EC9EE),
     "wasm": (117, 0xE42381CF),
-    "kv": (37, 0x4478AB94),
+    "kv": (38, 0xC367F5E7),
     "gossip": (21, 0x8F282FEF),
     "scheduler": (28, 0xFC90B58D),
 }

@@ -288,6 +288,19 @@ _ROWS: Final = (
         ignores_deadlines=True,
         is_step=False,
     ),
+    StoreRow(
+        "peek",
+        _KEY,
+        Result.VALUE,
+        guessed_names=("peek",),
+        phrase="a read that does not count as a use",
+        request=Request(
+            _SENT_KEY,
+            "Return the value like get, without renewing the key.",
+            null_samples=_UNUSED_KEYS,
+        ),
+        substitutes=("get",),
+    ),
 )
 TABLE: Final = {row.name: row for row in _ROWS}
 STEPS: Final = tuple(row for row in _ROWS if row.is_step)

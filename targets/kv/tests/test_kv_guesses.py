@@ -66,6 +66,11 @@ class Queues(Plain):
         return [][len(queue)]
 
 
+class PeeksAtQueues(Plain):
+    def peek(self, queue):
+        return self.rows.get(f"queue:{queue}")
+
+
 class ClearsStatistics(Plain):
     def clear(self):
         self.hits = 0
@@ -109,6 +114,7 @@ GUESSES = [
     (LazyDeletions, "delete_many", "methods.delete_many=delete_many", "methods.delete_many="),
     (LazyWrites, "set_many", "methods.set_many=set_many", "methods.set_many="),
     (Queues, "pop", "provides=pop", "lacks=pop"),
+    (PeeksAtQueues, "peek", "methods.peek=peek", "methods.peek="),
     (ClearsStatistics, "clear", "methods.clear=clear", "methods.clear="),
     (Deadlines, "get_ttl", "methods.ttl=get_ttl", "methods.ttl="),
     (Prefixed, "keys", "methods.keys=keys", "methods.keys="),

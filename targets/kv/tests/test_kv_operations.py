@@ -7,11 +7,13 @@ import time
 
 import pytest
 from hypothesis import strategies as st
+from hypothesis.stateful import RuleStrategy
 
 from fuzzfarm.targets.kv.checks.machine import in_process
 from fuzzfarm.targets.kv.checks.machine.in_process_data import SIMILAR_KEYS
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import StoreLog
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
+from fuzzfarm.targets.kv.subjects import program
 from fuzzfarm.targets.kv.tests import usual_stores as stores
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines
@@ -25,7 +27,7 @@ BUGS = {
         *("item-sees-expired", "add-sees-expired", "add-ignores-ttl", "touch-revives"),
         *("misses-empty", "pop-keeps", "counts-one-more", "merges-values"),
         *("deletes-while-iterating", "clear-keeps-timed", "sweeps-early", "sweep-stops"),
-        *("batch-sees-expired", "batch-ignores-ttl", "batch-stops"),
+        *("batch-sees-expired", "batch-ignores-ttl", "batch-stops", "peek-sees-expired"),
     ),
     # Without the declaration, this is a question: see `test_kv_exports.py`.
     (stores.Cache, "provides=set-many"): ("batch-writes-nothing",),
@@ -90,6 +92,23 @@ def test_a_text_at_its_deadline_is_no_failing_counter():
     steps = [("set", "a", "x", 1), ("wait", 1), ("incr", "a", 1)]
     with pytest.raises(AssertionError, match="the code passes"):
         played("kv", CountingAtDeadline, "", steps)
+
+
+def test_a_later_operation_leaves_the_other_rules_in_their_places():
+    machine, _ = machine_of("kv", stores.Cache)
+    names = [rule.function.__name__ for rule in RuleStrategy(machine()).rules]
+
+    assert " ".join(names) == (
+        "clear length sweep contains delete delete_many fill get get_many iterate pop "
+        "reach_deadline renew_and_fill reopen ttl wait expire incr repeat_long set_many add "
+        "count_from outlive repeat set set_unusual peek"
+    )
+
+
+def test_a_program_is_offered_a_later_operation():
+    (interface,) = program.INTERFACES
+
+    assert interface.operation("store.peek").is_optional
 
 
 def test_the_methods_that_are_never_called_are_named():

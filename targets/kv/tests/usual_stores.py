@@ -88,6 +88,9 @@ class Cache:
             self.delete(key)
         return value
 
+    def peek(self, key):
+        return self.rows[key][0] if self._has(key, "peek-sees-expired") else None
+
     def __len__(self):
         return len(self.rows) + ("counts-one-more" in BUGS and len(self.rows) > 2)
 
