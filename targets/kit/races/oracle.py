@@ -15,6 +15,7 @@ from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import playing, threads
 from fuzzfarm.targets.kit.races.plans import Contest, Plan
 from fuzzfarm.targets.kit.races.playing import Outcomes, Played, Raised
+from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.toolkit import caveats, custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.rules import Rule
 
@@ -176,11 +177,14 @@ def reduced(race: Race) -> Race:
     def same_races(plan: Plan) -> Iterator[Race]:
         return (found for found in _races(race.contest, plan, is_thorough=True) if found.key == key)
 
-    while True:
-        candidates = (found for plan in race.plan.simpler() for found in same_races(plan))
-        if (simpler := next(candidates, None)) is None:
-            break
-        race = simpler
+    races = {race.plan: race}
+
+    def fails(plan: Plan) -> bool:
+        if found := next(same_races(plan), None):
+            races[plan] = found
+        return found is not None
+
+    race = races[smallest(race.plan, Plan.simpler, fails)]
     single = dataclasses.replace(race.plan, gaps=(0,))
     return min([race, *same_races(single)], key=_complexity)
 

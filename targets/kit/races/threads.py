@@ -15,11 +15,10 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.targets.kit.races import held_locks
 from fuzzfarm.targets.kit.races.interleavings import (
     Interleaving,
     Pause,
@@ -32,10 +31,13 @@ from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.platform.interface import ThreadWatch
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 from fuzzfarm.targets.toolkit.world import other_threads
+from fuzzfarm.targets.toolkit.world.surroundings import namespace_of
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 Calls = Sequence[Callable[[], None]]
 
+_LOCK: Final = type(threading.Lock())
+_REENTRANT_LOCK: Final = type(threading.RLock())
 DEADLOCK_S: Final = 1.0
 """The real seconds for which all threads must sleep to count as a deadlock."""
 MOST_WAITS: Final = 2000
@@ -195,7 +197,7 @@ class Threads:
                 if waiting := self._wait_for_end({threading.current_thread(), *threads}):
                     self._give_up(waiting)
                 for thread in threads:
-                    # A lock that `held_locks` has not found keeps its thread waiting forever.
+                    # A lock that `_release_locks` has not found keeps its thread waiting forever.
                     thread.join(DEADLOCK_S if waiting else None)
         finally:
             self._is_over = True
@@ -255,7 +257,7 @@ class Threads:
         else:
             self._course.stuck = [*map(self._place_of, waiting)]
         self._is_over = True
-        held_locks.release([*itertools.chain(*map(self._frames_of, waiting))])
+        _release_locks([*itertools.chain(*map(self._frames_of, waiting))])
         self._waits.end_all()
 
     def _frames_of(self, caller: _Caller) -> list[FrameType]:
@@ -394,3 +396,22 @@ class Threads:
             for frame, _ in traceback.walk_stack(sys._getframe()):
                 frame.f_trace_opcodes = False
             raise _Abandoned
+
+
+def _release_locks(frames: Iterable[FrameType]) -> None:
+    """Release the standard locks that some frames have in their variables, or in attributes."""
+    for lock in {found for frame in frames for found in _locks_in(frame)}:
+        with contextlib.suppress(RuntimeError):  # the lock is not held
+            if type(lock) is _LOCK:
+                lock.release()
+            else:
+                lock._release_save()  # unlike `release`, it does not ask who holds the lock
+
+
+def _locks_in(frame: FrameType) -> Iterator[Any]:
+    variables = [*frame.f_locals.values()]
+    holders = [*variables, *map(type, variables)]
+    attributes = (value for holder in holders for value in [*namespace_of(holder).values()])
+    for value in (*variables, *frame.f_globals.values(), *attributes):
+        if type(value) in (_LOCK, _REENTRANT_LOCK):
+            yield value

@@ -2,7 +2,7 @@
 
 A row is all that an operation needs if it is plain, which `StoreRow.is_plain` defines. Any other
 also needs a step in `machine/in_process_steps.py`, and a sample in `subjects/method_samples.py`.
-Add rows only at the end, because stored test cases select rules and racing calls by position.
+Add rows at the end of `LATER`, because stored test cases select rules and racing calls by position.
 """
 
 from __future__ import annotations
@@ -46,14 +46,6 @@ class Result(enum.Enum):
     """A method of `shape.Calls` with the operation's name converts it."""
 
 
-class Since(enum.Enum):
-    """The revisions of the state machine, whose stored test cases have to keep their meaning."""
-
-    FORMER = enum.auto()
-    REVISED = enum.auto()
-    LATER = enum.auto()
-
-
 @dataclasses.dataclass(frozen=True)
 class StoreRow(Row):
     """The facts about one operation of a store."""
@@ -61,7 +53,6 @@ class StoreRow(Row):
     parameters: tuple[Parameter, ...] = ()
     result: Result = Result.UNCHANGED
     _: dataclasses.KW_ONLY
-    since: Since = Since.LATER
     removes_key: bool = False
     ignores_deadlines: bool = False
     """Whether it has the same effect on a key that has expired, so that it needs no clock."""
@@ -103,7 +94,7 @@ _CONTAINS: Final = ("__contains__", "has_key", "has", "exists", "contains")
 _SENT_KEY: Final = {"key": Kind.TEXT}
 _SENT_ENTRY: Final = {"key": Kind.TEXT, "value": Kind.BYTES}
 _UNUSED_KEYS: Final = ("never-written",)
-_ROWS: Final = (
+FORMER: Final = (
     StoreRow(
         "get",
         _KEY,
@@ -114,7 +105,6 @@ _ROWS: Final = (
             _SENT_KEY, "Return the value as bytes, or null.", null_samples=_UNUSED_KEYS
         ),
         is_required=True,
-        since=Since.FORMER,
     ),
     StoreRow(
         "set",
@@ -124,7 +114,6 @@ _ROWS: Final = (
         second_names=("__setitem__",),
         request=Request(_SENT_ENTRY, "Write a key that never expires."),
         is_required=True,
-        since=Since.FORMER,
         ignores_deadlines=True,
     ),
     StoreRow(
@@ -136,7 +125,6 @@ _ROWS: Final = (
         phrase="a deletion",
         request=Request(_SENT_KEY, "Remove a key. Return whether it existed, or always null."),
         is_required=True,
-        since=Since.FORMER,
         removes_key=True,
         ignores_deadlines=True,
     ),
@@ -150,7 +138,6 @@ _ROWS: Final = (
         request=Request(
             _SENT_KEY | {"ttl_ms": Kind.NUMBER}, "Move a key's deadline. Return whether it exists."
         ),
-        since=Since.FORMER,
     ),
     StoreRow(
         "ttl",
@@ -160,7 +147,6 @@ _ROWS: Final = (
         guessed_names=("get_expire", "time_to_live", "expires_in"),
         phrase="a query for the time to live",
         request=Request(_SENT_KEY, "Return the milliseconds that a key has left, or null."),
-        since=Since.FORMER,
         substitutes=("expire", "get"),
     ),
     StoreRow(
@@ -171,8 +157,10 @@ _ROWS: Final = (
         guessed_names=("inc", "incrby", "incr_by", "add"),
         phrase="a counter",
         request=Request(_SENT_KEY | {"by": Kind.NUMBER}, "Add to a decimal value. Return the sum."),
-        since=Since.FORMER,
     ),
+)
+"""The operations that the former machine has known, by their sure names."""
+_REVISED: Final = (
     StoreRow(
         "add",
         _WRITE,
@@ -181,7 +169,6 @@ _ROWS: Final = (
         guessed_names=("add", "setdefault"),
         phrase="a write of a missing key",
         request=Request(_SENT_ENTRY, "Write a key if it is missing. Return whether it was."),
-        since=Since.REVISED,
     ),
     StoreRow(
         "contains",
@@ -191,7 +178,6 @@ _ROWS: Final = (
         second_names=_CONTAINS,
         phrase="a query for a key",
         request=Request(_SENT_KEY, "Return whether a key exists."),
-        since=Since.REVISED,
         substitutes=("get",),
     ),
     StoreRow(
@@ -204,7 +190,6 @@ _ROWS: Final = (
         request=Request(
             _SENT_KEY, "Remove a key. Return its value, or null.", null_samples=_UNUSED_KEYS
         ),
-        since=Since.REVISED,
         removes_key=True,
         substitutes=("delete",),
     ),
@@ -215,7 +200,6 @@ _ROWS: Final = (
         sure_names=("get_many", "mget", "multi_get", "get_multi"),
         guessed_names=("get_dict",),
         phrase="a batch of reads",
-        since=Since.REVISED,
     ),
     StoreRow(
         "set_many",
@@ -224,7 +208,6 @@ _ROWS: Final = (
         sure_names=("set_many", "mset", "multi_set", "set_multi", "put_many"),
         guessed_names=("update",),
         phrase="a batch of writes",
-        since=Since.REVISED,
         ignores_deadlines=True,
     ),
     StoreRow(
@@ -232,7 +215,6 @@ _ROWS: Final = (
         (Parameter.KEYS,),
         sure_names=("delete_many", "multi_delete", "delete_multi", "remove_many"),
         phrase="a batch of deletions",
-        since=Since.REVISED,
         ignores_deadlines=True,
         substitutes=("delete",),
     ),
@@ -242,7 +224,6 @@ _ROWS: Final = (
         guessed_names=("size", "count", "length", "dbsize", "get_keys_count"),
         phrase="the length",
         request=Request({}, "Return the number of keys."),
-        since=Since.REVISED,
     ),
     StoreRow(
         "keys",
@@ -252,21 +233,15 @@ _ROWS: Final = (
         second_names=("__iter__",),
         phrase="an iteration",
         request=Request({}, "Return a list of the keys, as texts."),
-        since=Since.REVISED,
     ),
-    StoreRow(
-        "values", (), Result.OWN, sure_names=("values",), phrase="an iteration", since=Since.REVISED
-    ),
-    StoreRow(
-        "items", (), Result.OWN, sure_names=("items",), phrase="an iteration", since=Since.REVISED
-    ),
+    StoreRow("values", (), Result.OWN, sure_names=("values",), phrase="an iteration"),
+    StoreRow("items", (), Result.OWN, sure_names=("items",), phrase="an iteration"),
     StoreRow(
         "clear",
         sure_names=("clear",),
         guessed_names=("flushdb", "flush_all", "flush", "purge", "reset"),
         phrase="a removal of all keys",
         request=Request({}, "Remove all keys."),
-        since=Since.REVISED,
         ignores_deadlines=True,
         substitutes=("delete",),
     ),
@@ -279,15 +254,15 @@ _ROWS: Final = (
         guessed_names=("expire", "purge", "prune", "cleanup", "reap"),
         phrase="a removal of expired keys",
         request=Request({}, "Remove the keys that have expired."),
-        since=Since.REVISED,
     ),
     StoreRow(
         "commit",
         sure_names=("commit", "save", "sync", "dump"),
-        since=Since.REVISED,
         ignores_deadlines=True,
         is_step=False,
     ),
+)
+LATER: Final = (
     StoreRow(
         "peek",
         _KEY,
@@ -302,6 +277,8 @@ _ROWS: Final = (
         substitutes=("get",),
     ),
 )
+"""The operations that are newer than the last revision of the machine."""
+_ROWS: Final = (*FORMER, *_REVISED, *LATER)
 TABLE: Final = {row.name: row for row in _ROWS}
 STEPS: Final = tuple(row for row in _ROWS if row.is_step)
 WRITES: Final = tuple(row.name for row in _ROWS if Parameter.TTL in row.parameters)

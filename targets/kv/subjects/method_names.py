@@ -9,12 +9,11 @@ from typing import Final
 
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.sampling import MisfitError
-from fuzzfarm.targets.kv.checks.operation_table import TABLE, Parameter, Since
+from fuzzfarm.targets.kv.checks.operation_table import FORMER, TABLE, Parameter
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support import signatures
 
-BASIC: Final = tuple(name for name, row in TABLE.items() if row.since is Since.FORMER)
-"""The operations that the former machine knew, by their sure names."""
+BASIC: Final = tuple(row.name for row in FORMER)
 _OPERATORS: Final = (
     *("__getitem__", "__setitem__", "__delitem__", "__contains__", "__len__"),
     *("__iter__", "__aiter__"),

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
+import threading
 import weakref
 from collections.abc import Callable
 from typing import Final
 
 from detangle import lin
 
-from fuzzfarm.targets.kv.checks.concurrent import threads
 from fuzzfarm.targets.kv.checks.concurrent.clients import Crowd
-from fuzzfarm.targets.kv.checks.concurrent.history import TooManyOrders, explain
+from fuzzfarm.targets.kv.checks.concurrent.history import DONE, TooManyOrders, explain, plain
 from fuzzfarm.targets.kv.checks.concurrent.plan import Plan, within
-from fuzzfarm.targets.kv.subjects.python_client import Own
+from fuzzfarm.targets.kv.subjects.python_client import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.subjects.shared_server import Shared, heed
@@ -20,7 +20,9 @@ from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Refusal
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+from fuzzfarm.targets.toolkit.world.threads import at_once
 
 TRIES: Final = 100
 """The number of times that a replay runs a plan, because races occur only by chance."""
@@ -45,7 +47,7 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
         def with_threads(plan: Plan) -> lin.History:
             with cleaning(subject.rest):
                 subject.clear()
-                return threads.play(within(plan, subject.takes), subject)
+                return _play_in_threads(within(plan, subject.takes), subject)
 
         return with_threads
     server = subject.networked
@@ -113,3 +115,39 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
                 key=f"concurrent: no order explains {stuck}",
                 check="concurrent",
             )
+
+
+def _play_in_threads(plan: Plan, store: Own) -> lin.History:
+    """Run a plan on a Python client. The store's errors propagate, except timeouts."""
+    history, lock = lin.History(), threading.Lock()
+    unknown: list[OutcomeUnknown] = []
+
+    def run(number: int) -> None:
+        for words in plan[number]:
+            with lock:
+                operation = history.invoke(number, words[0].decode(), words)
+            try:
+                reply = store.ask(*words, client=number + 1)
+            except OutcomeUnknown as error:
+                with lock:
+                    history.info(operation)
+                    unknown.append(error)
+                return  # the call stays open, so this client cannot make another
+            with lock:
+                if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
+                    history.fail(operation)
+                elif words[0] == b"DEL" and isinstance(reply, int):
+                    # The count comes from a `get` before the `delete`, and the two are not atomic.
+                    history.ok(operation, DONE)
+                else:
+                    history.ok(operation, plain(reply))
+
+    for number in range(len(plan)):
+        # Connect first, or early clients would finish before late ones start.
+        store.client(number + 1)
+    at_once(len(plan), run)
+    if unknown and not any(operation.status == lin.OK for operation in history.operations):
+        raise unknown[0]  # every order would explain this history
+    if unknown:
+        remark(str(unknown[0]))
+    return history

@@ -15,11 +15,11 @@ from fuzzfarm.targets.kit.races import check as races
 from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Contest, Operations, Plan, plans
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.checks.operation_table import (
+    LATER,
     OF_WHOLE_STORE,
     STEPS,
     TABLE,
     Parameter,
-    Since,
     arguments_of,
     duration_of,
 )
@@ -58,8 +58,7 @@ def _calls(key: str) -> list[Operation]:
 
 def _later_calls(key: str) -> list[Operation]:
     """Return the calls that come last in each choice, so that stored plans keep their meaning."""
-    rows = (row for row in STEPS if row.since is Since.LATER and row.is_plain)
-    return [Operation(row.name, (key,)) for row in rows]
+    return [Operation(row.name, (key,)) for row in LATER if row.is_plain]
 
 
 def strategy() -> st.SearchStrategy[Plan]:

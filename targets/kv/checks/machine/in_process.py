@@ -34,7 +34,14 @@ from fuzzfarm.targets.kv.checks.machine.in_process_data import (
 )
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
-from fuzzfarm.targets.kv.checks.operation_table import LISTINGS, STEPS, Parameter, Since, StoreRow
+from fuzzfarm.targets.kv.checks.operation_table import (
+    FORMER,
+    LATER,
+    LISTINGS,
+    STEPS,
+    Parameter,
+    StoreRow,
+)
 from fuzzfarm.targets.kv.interface import LONGEST, Aliases
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.toolkit import costs, revisions
@@ -60,9 +67,7 @@ _ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
 _MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
 _ALIASES: Final = st.sampled_from((*[Aliases.NONE, Aliases.OTHERS] * 2, Aliases.NONE, Aliases.SET))
 _READS: Final = ("contains", "length", "keys", "ttl", "items", "get_many", "values")
-_LATER_READS: Final = tuple(
-    row.name for row in STEPS if row.since is Since.LATER and row.is_plain and not row.removes_key
-)
+_LATER_READS: Final = tuple(row.name for row in LATER if row.is_plain and not row.removes_key)
 _BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
@@ -312,7 +317,7 @@ class StoreMachine(_FirstRules):
 
 def _add_rule(row: StoreRow, position: int) -> None:
     """Give the machine the rule for an operation that takes one key, or nothing."""
-    is_later = row.since is Since.LATER
+    is_later = row in LATER
     no_values: object = multiple() if is_later else None
 
     def with_key(self: _FirstRules, key: str) -> object:
@@ -329,7 +334,7 @@ def _add_rule(row: StoreRow, position: int) -> None:
     if is_later:  # Hypothesis sorts rules by their targets first, so the others keep their places
         options["target"] = Bundle(f"row{position:03}")
         function = precondition(lambda self: self._variant.has_later_rules)(function)
-    machine = _FirstRules if row.since is Since.FORMER else StoreMachine
+    machine = _FirstRules if row in FORMER else StoreMachine
     as_rule: Callable[[Any], Any] = rule(**options)
     setattr(machine, row.name, _needs(row.name)(as_rule(function)))
 
