@@ -9,7 +9,7 @@ import pkgutil
 import sys
 import tracemalloc
 from collections.abc import Callable, Mapping, Sequence
-from types import TracebackType
+from types import BuiltinFunctionType, ModuleType, TracebackType
 from typing import Any, Protocol, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
@@ -165,16 +165,17 @@ class Code:
             classes.append(ValueError)  # compiled code has no `raise` statement to observe
         return [name for name in rules.packages if name in sys.modules], classes
 
-    def _is_compiled(self, thing: object) -> bool:
+    def _is_compiled(self, thing: Any) -> bool:
         """Return whether something is a compiled function or module under test."""
-        if inspect.ismodule(thing):
+        # `isinstance` would read `__class__`, which runs the code of a lazy global.
+        if issubclass(type(thing), ModuleType):
             return self.is_own(thing.__name__) and any(
                 map(self._is_compiled_function, vars(thing).values())
             )
         return self._is_compiled_function(thing)
 
     def _is_compiled_function(self, thing: object) -> bool:
-        return inspect.isbuiltin(thing) and self.is_own(thing.__module__)
+        return issubclass(type(thing), BuiltinFunctionType) and self.is_own(thing.__module__)
 
     def _is_from_extension(self, error: Exception) -> bool:
         """Return whether a compiled function under test has raised a ValueError in an adapter."""
