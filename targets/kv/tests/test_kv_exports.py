@@ -73,7 +73,7 @@ def exported(code, declarations, name, injecting, keys=(), search=search):
     if code.__module__ == usual_stores.__name__:  # the other modules are slow to import
         switching = Step(f"import {code.__module__} as stores; stores.BUGS.add({name!r})")
         session = types.SimpleNamespace(session=[switching, *found.session])
-        assert pasted(session) == found.session[-1].outcome
+        assert pasted(session)[:100] == found.session[-1].outcome[:100]  # a finding cuts the rest
     source = findings.source_of(found)
     assert findings.own_lines(source) <= MOST_LINES, source
     return exports.Bug(f"{code.__name__}: {name}", source, [code.__module__], injecting)
