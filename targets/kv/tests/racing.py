@@ -248,3 +248,26 @@ class AwaitedDeadlock(Awaited):
             total = await self._incr(key, by)
             async with self.journal:
                 return total
+
+
+class Raising(Locked):
+    """A store that raises KeyError for a missing key, so that serial orders have exceptions."""
+
+    def get(self, key):
+        with self.lock:
+            return self.rows[key][0]
+
+    def set(self, key, value):
+        super().set(key, value)
+
+    def delete(self, key):
+        with self.lock:
+            del self.rows[key]
+
+    incr = None
+
+
+class DeletingTwice(Raising):
+    def delete(self, key):
+        self.get(key)
+        self.rows.pop(key, None)

@@ -62,6 +62,28 @@ class Strict(stores.Dated):
             super().remove(key)
 
 
+class OnlyOperators:
+    """A cache of four keys, which raises KeyError by accident for a missing one."""
+
+    def __init__(self):
+        self.rows = stores.Small()
+
+    def __getitem__(self, key):
+        return self.rows[key]
+
+    def __setitem__(self, key, value):
+        self.rows[key] = value
+
+    def __delitem__(self, key):
+        if "keeps" not in stores.BUGS:
+            del self.rows[key]
+
+
+class Factory:
+    def make(self):
+        return stores.Lazy()
+
+
 def found_with(bug, code, declarations, steps, monkeypatch):
     monkeypatch.setattr(stores, "BUGS", {bug})
     return played("kv", code, declarations, steps)
@@ -132,6 +154,9 @@ def test_a_story_has_only_the_steps_that_it_needs(monkeypatch):
         (stores.Lazy, "", "leak", [("repeat", "b", "long" * 10, "overwrite")], ()),
         (stores.Small, "capacity=4", "larger", [("fill", 5)], ()),
         (stores.Small, "capacity=4", "smaller", [("fill", 0)], ("a full store",)),
+        (OnlyOperators, "capacity=4", "larger", [("fill", 5)], ()),
+        (OnlyOperators, "", "keeps", [("set", "b", "y", None), ("delete", "b")], ("a deletion",)),
+        (Factory.make, "", "ignores-by", [("incr", "b", 2)], ("a counter",)),
         (Faulty, "", "empty", [("set", "b", "", 60)], ("an empty value",)),
         (Faulty, "", "raises", [("set", "b", "", 60)], ("an empty value",)),
         (

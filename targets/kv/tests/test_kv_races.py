@@ -40,6 +40,12 @@ RACES = {
         Plan((SET,), (GET,), (DELETE,), gaps=(0,)),
         "concurrent: FileNotFoundError in CheckedFiles.get",
     ),
+    "no exception": (
+        racing.DeletingTwice,
+        "Raising",
+        Plan((SET,), (DELETE,), (DELETE,), gaps=(0,)),
+        "concurrent: no serial order, within delete",
+    ),
     "tasks": (racing.AwaitedLostUpdate, "Awaited", COUNTING, WITHIN_INCR),
     "tasks and a read": (
         racing.AwaitedLostUpdate,
