@@ -32,7 +32,7 @@ class Translation:
         self._result = result
         self._marker = () if shape.marker is None else (Source(missing),)
 
-    def of(self, owed: Owed | None, *, missing_raises: bool) -> Demand:
+    def of(self, owed: Owed, *, missing_raises: bool) -> Demand:
         """Return the demand. With `missing_raises`, the call rejects a key that is missing."""
         match owed:
             case Batch():
@@ -49,8 +49,7 @@ class Translation:
                 return self._total(values)
             case Returns((is_true, *_)):
                 return self._answer(is_true=bool(is_true))
-        assert owed is WRITTEN, "the machine owes nothing else"
-        return self._write()
+        return self._write() if owed is WRITTEN else (self._call, owed)
 
     def _write(self) -> Demand:
         if self._name in self._shape.reporting and not (

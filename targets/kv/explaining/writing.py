@@ -41,10 +41,10 @@ class Writer:
         error = self._error
         *before, call = self._last_lines()
         calls: writing.Calls = call
-        if not isinstance(error, Violation):
+        if not isinstance(error, Violation) or error.owed is None:
             owed = self._instead_of_error()
             outcome = writing.failure_of(error)
-        elif self._last.name == "count" and error.owed is not None:
+        elif self._last.name == "count":
             owed = error.owed
             outcome = str(self._seen.kept)
         else:
