@@ -66,6 +66,11 @@ class Queues(Plain):
         return [][len(queue)]
 
 
+class PeeksAtQueues(Plain):
+    def peek(self, queue):
+        return self.rows.get(f"queue:{queue}")
+
+
 class ClearsStatistics(Plain):
     def clear(self):
         self.hits = 0
@@ -109,6 +114,7 @@ GUESSES = [
     (LazyDeletions, "delete_many", "methods.delete_many=delete_many", "methods.delete_many="),
     (LazyWrites, "set_many", "methods.set_many=set_many", "methods.set_many="),
     (Queues, "pop", "provides=pop", "lacks=pop"),
+    (PeeksAtQueues, "peek", "methods.peek=peek", "methods.peek="),
     (ClearsStatistics, "clear", "methods.clear=clear", "methods.clear="),
     (Deadlines, "get_ttl", "methods.ttl=get_ttl", "methods.ttl="),
     (Prefixed, "keys", "methods.keys=keys", "methods.keys="),
@@ -124,7 +130,8 @@ def test_a_contradicted_guess_is_a_question_until_it_is_answered(
 ):
     search(code)
     (question,) = questions()
-    assert f">>> store.{method}(" in question or f"(store.{method}(" in question
+    call = "store[" if method == "__getitem__" else f"store.{method}("
+    assert f">>> {call}" in question or f"({call}" in question
     assert f"{method}(), " not in remarks.describe().partition(remarks.QUESTION)[0]
 
     remarks._counts.clear()
@@ -175,7 +182,9 @@ def test_a_question_awaits_asynchronous_methods():
 
 
 def test_a_timeout_that_is_no_time_to_live_in_set_is_none_in_a_batch():
-    assert not machine_of("kv", LockTimeout)[1].timed
+    shape = machine_of("kv", LockTimeout)[1].shape
+
+    assert not any(map(shape.takes_ttl, shape.methods))
 
 
 def test_a_contradicted_guess_is_no_trait():
