@@ -33,7 +33,19 @@ ADDING: Final = tuple(row.name for row in operations.TABLE.values() if row.timin
 """The operations that add a job with a cron expression, an interval or one due time."""
 OPERATIONS: Final = (*operations.TABLE, *life_cycle.OPERATIONS)
 """The keys of the setting `methods`."""
-Trait = operations.Trait
+OPERATION_TRAITS: Final = tuple(row.trait for row in operations.TABLE.values() if row.is_trait)
+"""The traits of having an optional operation, in addition to those in `Trait`."""
+
+
+class Trait(enum.StrEnum):
+    """The abilities of a scheduler that samples show, and that it must keep."""
+
+    VALIDATION = "validation"
+    """It rejects an invalid expression on purpose, so it gets all kinds of them."""
+    FAILING_JOBS = "failing-jobs"
+    """It calls callbacks, which may raise an exception."""
+    SELF_REMOVAL = "self-removal"
+    """It calls callbacks outside its locks, so they may remove their own job."""
 
 
 class JobScheduler(Protocol):

@@ -7,27 +7,10 @@ A new operation also needs its effect on the model in `checks/due/steps.py`, and
 from __future__ import annotations
 
 import dataclasses
-import enum
 from typing import Final
 
 from fuzzfarm.targets.kit.operation_table import Request, Row
 from fuzzfarm.targets.toolkit.program.operations import Kind
-
-
-class Trait(enum.StrEnum):
-    """The abilities of a scheduler that samples show, and that it must keep."""
-
-    PAUSE = "pause"
-    RESTART = "restart"
-    ADD_INTERVAL = "add-interval"
-    ADD_ONCE = "add-once"
-    """It has the operation whose row has this trait."""
-    VALIDATION = "validation"
-    """It rejects an invalid expression on purpose, so it gets all kinds of them."""
-    FAILING_JOBS = "failing-jobs"
-    """It calls callbacks, which may raise an exception."""
-    SELF_REMOVAL = "self-removal"
-    """It calls callbacks outside its locks, so they may remove their own job."""
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
@@ -45,6 +28,14 @@ class SchedulerRow(Row):
     """The words for its purpose in a question about a guessed name."""
     partner: str = ""
     """The operation without which it cannot be tested."""
+    is_trait: bool = False
+    """Whether a contract states that the scheduler has the operation."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names in the order in which they are tried. Stored contracts depend on that order."""
+        first = (name for name in self.sure_names if name not in self.guessed_names)
+        return (*first, *self.guessed_names)
 
 
 ZONE_NOTE: Final = "The zone is UTC, unless the feature zones is tried or declared."
@@ -73,6 +64,7 @@ _ROWS: Final = (
         ticks_s=(1, 60, 91, 120, 121, 200, 240, 241, 361),
         meaning="to add a job that repeats",
         phrase="an interval",
+        is_trait=True,
         request=Request(
             _NAME | {"interval_ms": Kind.NUMBER}, "Add a job that repeats at an interval."
         ),
@@ -88,6 +80,7 @@ _ROWS: Final = (
         ticks_s=(60, 120, 121, 200, 240, 241, 361),
         meaning="to add a job that runs once",
         phrase="a one-off job",
+        is_trait=True,
         request=Request(
             _NAME | {"due_ms": Kind.TIME},
             "Add a job that runs once, at a time in milliseconds since 1970.",
@@ -98,6 +91,7 @@ _ROWS: Final = (
         sure_names=("remove", "remove_job", "remove_task"),
         guessed_names=(
             *("unschedule", "cancel", "unregister"),
+            "remove_task",  # it is sure, but the names above have precedence
             *("cancel_job", "cancel_task", "delete", "delete_job"),
         ),
         is_required=True,
@@ -122,6 +116,7 @@ _ROWS: Final = (
         meaning="to keep a job from running",
         partner="resume",
         phrase="a paused job",
+        is_trait=True,
         request=Request(_NAME, "Keep a job from running."),
     ),
     SchedulerRow(
@@ -138,6 +133,7 @@ _ROWS: Final = (
         keeps_running=True,
         meaning="to keep the jobs",
         phrase="a restart",
+        is_trait=True,
     ),
 )
 TABLE: Final = {row.name: row for row in _ROWS}

@@ -92,7 +92,7 @@ def adapt(sampler: Sampler) -> Parts:
     if isinstance(parts, OwnParts) and parts.shape is not None:
         shown_operations.difference_update(parts.shape.unproven)
     for row in TABLE.values():
-        if row.trait in tuple(Trait):
+        if row.is_trait:
             evidence = f"it has no suitable method {row.name}"
             sampler.require(row.trait, is_observed=row.name in shown_operations, evidence=evidence)
     return dataclasses.replace(parts, rejections=_rejections(sampler, parts))

@@ -111,10 +111,9 @@ def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
 
 def _usual_names(row: SchedulerRow) -> tuple[str, ...]:
     """Return the names to try in order. A name for any job most likely adds a cron job."""
-    names = (*row.sure_names, *row.guessed_names)
     if row.timing == "expression":
-        return (*_ANY_JOB, *names)
-    return (*names, *_ANY_JOB) if row.timing else names
+        return (*_ANY_JOB, *row.names)
+    return (*row.names, *_ANY_JOB) if row.timing else row.names
 
 
 def _candidates(code: Code, row: SchedulerRow, features: Features) -> Iterator[Method]:
