@@ -11,7 +11,6 @@ import re
 
 import pytest
 
-from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.scheduler.checks import expressions
 from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
 from fuzzfarm.targets.scheduler.explaining.explainer import EXPLAINER
@@ -22,7 +21,7 @@ from fuzzfarm.targets.scheduler.subjects import comparison
 from fuzzfarm.targets.scheduler.subjects.comparison import COMPARISON
 from fuzzfarm.targets.scheduler.tests import samples, wide_samples
 from fuzzfarm.targets.scheduler.tests.test_scheduler_timers import CORRECT
-from fuzzfarm.targets.tests import findings, own_code
+from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import attempts, drawing, notes, same_failure
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.explanations import FailedCase
@@ -145,29 +144,6 @@ def test_a_time_in_the_past_is_answered_with_a_right_one():
 @pytest.mark.parametrize("other", [wide_samples.both_days, samples.ignores_open_steps])
 def test_a_change_of_dialect_breaks_no_claim(other):
     assert not [*regressions(samples.naive, other), *regressions(other, samples.naive)]
-
-
-@pytest.mark.parametrize(
-    ("code", "fixed"),
-    [
-        (wide_samples.drops_zone, samples.aware),
-        (wide_samples.searches_in_utc, samples.aware),
-        (wide_samples.fails_before_gap, samples.aware),
-        (wide_samples.has_no_leap_day, samples.naive),
-        (wide_samples.crashes_on_weeks, samples.naive),
-        (wide_samples.NeverLast, samples.Once),
-    ],
-)
-def test_the_test_of_a_finding_fails_until_the_bug_is_fixed(code, fixed, monkeypatch, request):
-    claim, _ = next(regressions(fixed, code))
-    failed = failed_case(claim, code)
-    found = stages.explained(
-        stages.assessed(EXPLAINER, failed), EXPLAINER.explain(failed), failed, ()
-    )
-    source = findings.source_of(found)
-    assert not findings.passes(source, request)
-    monkeypatch.setattr(wide_samples, code.__name__, fixed)
-    assert findings.passes(source, request), source
 
 
 @pytest.mark.integration

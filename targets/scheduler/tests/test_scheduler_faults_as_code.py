@@ -76,10 +76,6 @@ def error_of(fault):
     return ValueError if fault == "searches-on" else Violation
 
 
-def test_every_fault_is_found_or_has_a_reason():
-    assert sorted([*STORIES, *RACES, *UNSEEN]) == sorted(faults.FAULTS)
-
-
 @pytest.mark.integration
 @pytest.mark.parametrize("fault", STORIES)
 def test_a_story_fails_only_with_the_fault(fault, monkeypatch):

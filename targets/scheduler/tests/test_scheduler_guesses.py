@@ -187,3 +187,17 @@ def test_a_doubt_about_a_required_operation_ends_the_run_with_the_question(code,
 def test_a_function_with_a_declared_shape_is_blamed_for_its_answers():
     with pytest.raises(Violation, match="due: "):
         search(next_minute, "shape=next_time(expression, after) with naive datetimes", 100)
+
+
+class Cancels(Intervals):
+    remove = None
+
+    def cancel(self, name):
+        self.jobs.pop(name, None)
+
+    def remove_task(self, name):
+        self.jobs.pop(name, None)
+
+
+def test_the_names_of_a_method_keep_their_released_order():
+    assert machine_of("scheduler", Cancels)[1].names["remove"] == "cancel"

@@ -31,6 +31,11 @@ def only_utc(expression, after, zone="UTC"):
     return aware(expression, after.replace(tzinfo=UTC))
 
 
+def any_zone(expression, after, zone="UTC"):
+    """Answer correctly, with the parameters of `only_utc`."""
+    return aware(expression, after.astimezone(zoneinfo.ZoneInfo(zone)))
+
+
 def trusts_callers(expression, after):
     if re.search("[a-zA-Z?]", expression):
         return {}[expression]
@@ -48,6 +53,12 @@ def searches_in_utc(expression, after):
 def forgets_fold(expression, after: float, zone="UTC"):
     start = datetime.datetime.fromtimestamp(after, zoneinfo.ZoneInfo(zone))
     return aware(expression, start.replace(fold=0)).timestamp()
+
+
+def keeps_fold(expression, after: float, zone="UTC"):
+    """Answer correctly, with the parameters of `forgets_fold`."""
+    start = datetime.datetime.fromtimestamp(after, zoneinfo.ZoneInfo(zone))
+    return aware(expression, start).timestamp()
 
 
 def has_no_leap_day(expression, after):
