@@ -67,7 +67,7 @@ class CallWriter:
         self, code: Code, made: Iterable[Call] = (), awaiting: Awaiting = Awaiting.RUN
     ) -> None:
         """Take the code, and earlier calls that show which of its functions are awaited."""
-        self.spelling = Spelling.of(code)
+        self.spelling = Spelling(code)
         self._code = code
         self._awaiting = awaiting
         self._awaited = {call.operation for call in made if call.is_awaited}

@@ -8,7 +8,6 @@ from typing import Final
 
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.value_code import class_name
-from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.scripts import ALIAS, UNLESS_REJECTED, Setting
 
@@ -73,12 +72,6 @@ class Spelling:
     """The way in which a script names the user's code."""
 
     code: Code
-    is_awaited: bool
-
-    @classmethod
-    def of(cls, code: Code, made: Iterable[Call] = ()) -> Spelling:
-        """Return the spelling. Recorded calls reveal a coroutine function that is decorated."""
-        return cls(code, code.is_asynchronous or any(call.is_awaited for call in made))
 
     @property
     def qualname(self) -> str:
@@ -89,11 +82,6 @@ class Spelling:
     def function(self) -> str:
         """The dotted name, for the title of a finding."""
         return f"{self.code.name.module}.{self.code.name.qualname}"
-
-    @property
-    def is_method(self) -> bool:
-        """Whether the code is a method that needs an instance."""
-        return self.code.is_method
 
     @property
     def imports(self) -> tuple[str, ...]:
@@ -111,17 +99,9 @@ class Spelling:
         deliberate = rejecting(*self.code.deliberate_errors())
         return deliberate.extended([*self.imports, *imports], statements, definitions)
 
-    def bound(self, *for_instance: str) -> str:
-        """Return the callable. A method gets a new instance, which is made from the arguments."""
-        if not self.is_method:
+    def bound(self) -> str:
+        """Return the callable. A method gets a new instance."""
+        if not self.code.is_method:
             return self.qualname
         owner, _, method = self.qualname.rpartition(".")
-        return f"{owner}({', '.join(for_instance)}).{method}"
-
-    def call(self, *arguments: str, for_instance: Iterable[str] = ()) -> str:
-        """Return a call with these expressions as its arguments."""
-        return self.awaited(f"{self.bound(*for_instance)}({', '.join(arguments)})")
-
-    def awaited(self, call: str) -> str:
-        """Return an expression for the result of a call, which is awaited if the code needs it."""
-        return f"asyncio.run({call})" if self.is_awaited else call
+        return f"{owner}().{method}"

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import ast
 import dataclasses
 import traceback
 from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.clock_use import ClockUse, Place
-from fuzzfarm.targets.toolkit import scripts
-from fuzzfarm.targets.toolkit.calls import Call, Ending
-from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
+from fuzzfarm.targets.kit.writing import is_expression
 from fuzzfarm.targets.toolkit.scripts import Script, Step, indented
 from fuzzfarm.targets.toolkit.source_lines import LastLine, Part, SourceLine
 
@@ -163,43 +160,6 @@ class Story:
 
 def _coroutine(statements: Sequence[str]) -> str:
     return "\n".join(["async def steps():", *indented(statements)])
-
-
-def is_expression(code: str) -> bool:
-    """Return whether a statement has a value."""
-    statement = ast.parse(code).body[0]
-    return isinstance(statement, ast.Expr)
-
-
-def outcome_of(call: Call) -> str:
-    """Return the result of a call, or its exception, as an interactive interpreter shows it."""
-    if call.ending is Ending.RESULT or not isinstance(call.value, BaseException):
-        return of_value(call.value)
-    return of_exception(call.value)
-
-
-def earlier_step(code: str, call: Call | None) -> Step:
-    """Return a call that precedes the failure. A fix need not reject it as the code does now."""
-    if call is None or (call.ending is Ending.RESULT and call.value is None):
-        return Step(code)
-    if call.ending is not Ending.RESULT:
-        return Step("\n".join(["with contextlib.suppress(Exception):", *indented([code])]))
-    return Step(code, outcome_of(call) if is_expression(code) else "")
-
-
-def surviving(call: str, error: BaseException, *, may_reject: bool) -> Script:
-    """Return the script for one call that raises `error`, with that as its outcome."""
-    script = scripts.raising(scripts.Setting(()), call, error, may_reject=may_reject)
-    if script.is_recorded:
-        return script
-    return scripts.recorded(script, of_exception(error))
-
-
-def instead_of(error: BaseException) -> str:
-    """Return the right outcome, in words, of a valid call that raises `error` or hangs."""
-    if isinstance(error, Exception):
-        return "no exception, as the call is valid"
-    return "an answer"
 
 
 def raising_line(error: object, modules: Sequence[str]) -> SourceLine | None:

@@ -28,7 +28,7 @@ def break_it(event, arguments):
 sys.addaudithook(break_it)
 """
 REFUTE_ZONES = """
-from fuzzfarm.harness.runs.contracts import after_run, rehearsal
+from fuzzfarm.harness.runs.contracts import after_run
 from fuzzfarm.harness.cli import main
 import sys
 
@@ -36,7 +36,7 @@ def confirmed(job, tried, *_):
     (zones,) = (it for it in tried if it["declaration"] == "zones = true")
     return [dict(zones, verdict=VERDICT)]
 
-rehearsal.confirmed = confirmed
+after_run.confirmed_by_rehearsal = confirmed
 after_run.SAVING_CASES = 200
 sys.exit(main())
 """

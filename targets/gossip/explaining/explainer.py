@@ -54,7 +54,7 @@ def explain(failed: FailedCase) -> Explanation | None:
     error = failed.error
     if not isinstance(subject, OwnNodes):
         return None
-    function = Spelling.of(subject.code).function
+    function = Spelling(subject.code).function
     if not isinstance(log, StepLog):
         return Explanation(function=function)
     if not can_repeat(error):
@@ -97,7 +97,7 @@ def _script(subject: OwnNodes, story: Sequence[Action], ending: _Ending) -> Scri
     body = [*(step.code for step in steps), *ending.test]
     if len(body) > story_scripts.MOST_LINES:
         return None
-    spelling = Spelling.of(subject.code)
+    spelling = Spelling(subject.code)
     options = replaying.options_of(subject, first)
     creation = replaying.spelled("Simulation", [Source(spelling.qualname)], options)
     return Script(

@@ -61,7 +61,7 @@ def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None])
         scripting = scripting_for((*plan.before, *calls))
         script = None if scripting is None else _Writer(race, scripting).script()
     return Explanation(
-        function=Spelling.of(race.contest.code).function,
+        function=Spelling(race.contest.code).function,
         summary=check.summary(race),
         expected=_expected(race),
         needs=(f"a switch within {method}",) if method else (),

@@ -44,7 +44,7 @@ def explain(failed: FailedCase) -> Explanation | None:
         return None
     if isinstance(failed.facts, Race):
         return races.explain(failed.facts, functools.partial(StoreScript, subject))
-    function = Spelling.of(subject.shape.code).function
+    function = Spelling(subject.shape.code).function
     if not isinstance(log, StoreLog) or not log.operations:
         return Explanation(function=function)
     if log.subject is not subject and not fails_alike(subject, log.operations, error):

@@ -60,7 +60,7 @@ def explain(failed: FailedCase) -> Explanation | None:
         return None
     if isinstance(failed.facts, Race):
         return _explain_race(parts, failed.facts)
-    function = Spelling.of(parts.code).function
+    function = Spelling(parts.code).function
     if not isinstance(log, StepLog) or not log.operations:
         return Explanation(function=function)
     needs: tuple[str, ...] = ()

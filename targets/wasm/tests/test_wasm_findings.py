@@ -13,7 +13,7 @@ from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.wasm.checks import load
-from fuzzfarm.targets.wasm.explaining import flaws as flaw_texts
+from fuzzfarm.targets.wasm.explaining import verdicts
 from fuzzfarm.targets.wasm.inputs.assembly import GLOBAL, MEMORY, importing, module, program
 from fuzzfarm.targets.wasm.inputs.examples import examples
 from fuzzfarm.targets.wasm.inputs.module import HEADER, Invalid, Unsupported
@@ -205,7 +205,7 @@ def test_an_invalid_module_is_shrunk_and_its_flaw_is_located():
     ],
 )
 def test_a_flaw_is_described_with_its_section(data, place):
-    assert flaw_texts.described(data, load.verdict(data)).startswith(place)
+    assert verdicts.described_flaw(data, load.verdict(data)).startswith(place)
 
 
 @pytest.mark.parametrize(("section", "is_convincing"), [(b"\1\1\0", True), (b"\1\0", False)])
