@@ -13,9 +13,9 @@ from fuzzfarm.targets.gossip.tests.raising_nodes import Dropping, Framed, Paging
 from fuzzfarm.targets.gossip.tests.test_gossip_findings import BUGS, found_with
 from fuzzfarm.targets.gossip.tests.test_gossip_injected_bugs import DECLARATIONS, wrapped
 from fuzzfarm.targets.gossip.tests.test_gossip_machine import SHOWN, play
-from fuzzfarm.targets.gossip.tests.test_gossip_own_code import HEALS, REPLICA
-from fuzzfarm.targets.tests import exports, findings, machine_findings
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.gossip.tests.test_gossip_own_code import HEALS, REPLICA, SOON
+from fuzzfarm.targets.tests import exports, findings, machine_findings, machines
+from fuzzfarm.targets.toolkit import faults, same_failure
 from fuzzfarm.targets.toolkit.rules import Severity
 
 pytestmark = pytest.mark.integration
@@ -137,7 +137,9 @@ def test_the_bug_of_a_sample_needs_each_declaration(
             found_with(name, node, fewer, steps, monkeypatch)
 
 
-@pytest.mark.parametrize(("node", "declarations", "name"), [row[:3] for row in (*BUGS, *RAISING)])
+@pytest.mark.parametrize(
+    ("node", "declarations", "name"), [row[:3] for row in (*BUGS, *RAISING) if row[0] is not Framed]
+)
 @pytest.mark.nightly
 def test_a_search_with_the_listed_declarations_finds_the_bug(node, declarations, name, monkeypatch):
     monkeypatch.setenv("GOSSIP_BUG", name)
@@ -145,6 +147,16 @@ def test_a_search_with_the_listed_declarations_finds_the_bug(node, declarations,
     assert machine_findings.searched(
         "gossip", node, needed(declarations, name), examples=2000
     ).session
+
+
+def test_a_search_finds_the_huge_length_as_a_lack_of_memory(monkeypatch):
+    """Such a failure is never repeated to reduce its story, so a long story has no test."""
+    monkeypatch.setenv("GOSSIP_BUG", "length")
+    cluster, _ = machine_findings.machine_of("gossip", Framed, f"{SOON}&survives-damage=true")
+
+    with pytest.raises(MemoryError) as raised:
+        machines.run(cluster, 300, 1)
+    assert not same_failure.can_repeat(raised.value)
 
 
 def test_every_injected_bug_has_an_exported_test():
