@@ -71,10 +71,15 @@ def renamed(operation: Operation, names: Mapping[str, str]) -> Operation:
     return operation
 
 
-def is_unusual(operation: Operation) -> bool:
-    """Return whether an operation has a key or a value that a store need not take."""
-    has_plain_keys = all(key in KEYS or is_filling(key) for key in keys_of(operation))
-    return not (has_plain_keys and all(value in VALUES for _, value in writes_of(operation)))
+def is_unusual(operation: Operation, taken: Pairs = ()) -> bool:
+    """Return whether an operation has a key or a value that a store need not take.
+
+    `taken` has the writes that the store has accepted, whose keys and values it must take again.
+    """
+    keys = {*keys_of(operation)}.difference(KEYS, (key for key, _ in taken))
+    values = {value for _, value in writes_of(operation)}
+    new_values = values.difference(VALUES, (value for _, value in taken))
+    return bool(new_values) or not all(map(is_filling, keys))
 
 
 def unfolded(story: Sequence[Loop]) -> Iterator[Operation]:

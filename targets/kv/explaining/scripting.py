@@ -167,9 +167,8 @@ class StoreScript:
         call = Call(method, arguments, {}, is_awaited=self.seen.is_awaited(method))
         return [self._writer.expression(call, "store")]
 
-    def steps(self, story: Sequence[Loop]) -> Iterator[Step]:
-        """Yield the steps, with their outcomes, for a story with which the operations begin."""
-        start = 0
+    def steps(self, story: Sequence[Loop], start: int = 0) -> Iterator[Step]:
+        """Yield the steps, with their outcomes, for a story that follows `start` operations."""
         for loop in story:
             size = len(loop.body)
             made = self.seen.calls[start : start + size * loop.rounds]

@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.story_scripts import raising_line
 from fuzzfarm.targets.kv.checks.machine.in_process_data import is_usual
-from fuzzfarm.targets.kv.checks.machine.in_process_judging import REFUSALS, is_filling
+from fuzzfarm.targets.kv.checks.machine.in_process_judging import REFUSALS, WRITTEN, is_filling
 from fuzzfarm.targets.kv.checks.operation_table import duration_of
 from fuzzfarm.targets.kv.explaining.assertions import Translation
-from fuzzfarm.targets.kv.explaining.loops import NUMBERED, Loop, is_unusual, unfolded
+from fuzzfarm.targets.kv.explaining.loops import (
+    NUMBERED,
+    Loop,
+    is_unusual,
+    keys_of,
+    unfolded,
+    writes_of,
+)
 from fuzzfarm.targets.kv.explaining.observing import written_keys
 from fuzzfarm.targets.kv.explaining.scripting import COPY, StoreScript, numbers
-from fuzzfarm.targets.kv.interface import REOPENINGS
+from fuzzfarm.targets.kv.interface import REOPENINGS, Pairs
 from fuzzfarm.targets.kv.subjects.shape import NO_NUMBER, OwnStore
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -53,14 +61,67 @@ class Writer:
             missing_raises = bool(self._errors_for_missing(self._last.name))
             calls, owed = translation.of(error.owed, missing_raises=missing_raises)
             outcome = writing.outcome_of(made)
+            is_answered = made.ending is Ending.RESULT and error.owed is not WRITTEN
+            if is_answered and is_unusual(self._last, self._taken(len(self._operations) - 1)):
+                owed = dataclasses.replace(owed, may_reject=True, wording=owed.words)
         # The test must fail on the error itself, even if the replay excuses others of its class.
         excused = (kind for kind in self._excused(self._last) if not isinstance(error, kind))
         check = writing.check(self._script.setting(excused), calls, owed)
         line = raising_line(error, self._shape.code.modules)
         if line is None and can_repeat(error):
             line = self._seen.line
+        last = Step(call, outcome)
         steps = [*self._script.steps(self._story[:-1]), *map(Step, before)]
-        return owed.words, self._script.script(steps, Step(call, outcome), check, line)
+        shown = self._script.script(steps, last, check, line)
+        tested = self._script.script([*self._test_steps(), *map(Step, before)], last, check, line)
+        if shown is None or tested is None:
+            return owed.words, None
+        return owed.words, dataclasses.replace(tested, session=shown.session)
+
+    def _test_steps(self) -> Iterator[Step]:
+        """Yield the steps before the last one. A fix may reject what is unusual in them."""
+        start = 0
+        for loop in self._story[:-1]:
+            rest = loop
+            first_round = [*enumerate(loop.round(0), start)]
+            if any(self._may_be_rejected(index) for index, _ in first_round):
+                for index, operation in first_round:
+                    steps = self._script.steps([Loop((operation,))], index)
+                    yield from self._guarded(index) if self._may_be_rejected(index) else steps
+                rest = loop._replace(rounds=loop.rounds - 1, first=loop.first + 1)
+            start += loop.rounds * len(loop.body)
+            if rest.rounds:
+                yield from self._script.steps([rest], start - rest.rounds * len(rest.body))
+
+    def _may_be_rejected(self, index: int) -> bool:
+        """Return whether an operation has succeeded, although a replay accepts its rejection."""
+        operation = self._operations[index]
+        is_doubtful = is_unusual(operation, self._taken(index))
+        return self._has_succeeded(index) and (is_doubtful or not is_usual(duration_of(operation)))
+
+    def _has_succeeded(self, index: int) -> bool:
+        return all(call.ending is Ending.RESULT for call in self._seen.calls[index])
+
+    def _taken(self, count: int) -> Pairs:
+        """Return the writes that the store has accepted in the first operations."""
+        accepted = filter(self._has_succeeded, range(count))
+        return tuple(write for index in accepted for write in writes_of(self._operations[index]))
+
+    def _guarded(self, index: int) -> Iterator[Step]:
+        """Yield an operation that may be rejected. That ends the test if the rest relies on it."""
+        operation = self._operations[index]
+        setting = self._script.setting(self._excused(operation))
+        call = self._script.call(operation)
+        later = self._operations[index + 1 :]
+        later_keys = {key for other in later for key in keys_of(other)}
+        shares_key = not keys_of(self._last) or not later_keys.isdisjoint(keys_of(operation))
+        # A later step with the same unusual value has no guard of its own.
+        if not shares_key and not any(map(is_unusual, later)):
+            yield Step(writing.unless_rejected(setting, call))
+            return
+        yield Step("is_rejected = True")
+        yield Step(writing.unless_rejected(setting, call, "is_rejected = False"))
+        yield Step(block("if is_rejected:", "return  # a store need not take that"))
 
     def _instead_of_error(self) -> Owed:
         """Return the outcome that a call owes which has raised an exception, or has hung."""

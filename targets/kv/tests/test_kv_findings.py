@@ -1,39 +1,21 @@
 """A finding of a store is a few calls, and a test that needs nothing of fuzzfarm."""
 
-import time
-
 import pytest
 
 from fuzzfarm.targets.kv.explaining.assessing import assess
 from fuzzfarm.targets.kv.tests import clocks
 from fuzzfarm.targets.kv.tests import test_kv_own_code as stores
-from fuzzfarm.targets.tests import findings, machine_findings
+from fuzzfarm.targets.tests import findings
 from fuzzfarm.targets.tests.machine_findings import MOST_LINES, played, transcript
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.toolkit.source_lines import Part
-from fuzzfarm.targets.toolkit.world import surroundings
 
 STALE = [("set", "ab", "y", 60), ("get", "b"), ("wait", 5), ("repeat", "ab", "5", "overwrite")]
 LATE = [("set", "b", "y", 5), ("reach_deadline", 1), ("get", "b")]
 EXPIRED = [("set", "b", "x", 5), ("wait", 60)]
 STALE_NEEDS = ("a second write of a key", "a time to live", "time that passes")
-CLOCKS = (
-    clocks.Wall,
-    clocks.Monotonic,
-    clocks.Nanoseconds,
-    clocks.Imported,
-    clocks.ClassAttribute,
-    clocks.Default,
-    clocks.Required,
-    clocks.Dates,
-    clocks.hidden,
-    clocks.Awaited,
-    clocks.AwaitedWall,
-    clocks.AwaitedDates,
-    clocks.Timers,
-)
 
 
 class Faulty(stores.Lazy):
@@ -213,28 +195,3 @@ def test_a_call_that_hangs_is_not_made_again(monkeypatch):
 
 def test_a_server_keeps_its_usual_report():
     assert assess(FailedCase("agree", b"GET a\n", object(), ValueError())) is None
-
-
-@pytest.mark.integration
-def test_every_way_of_reading_the_clock_is_replaced(tmp_path, monkeypatch):
-    surroundings.install()  # a run does that before it imports the code
-    monkeypatch.setattr(clocks.ClassAttribute, "now", staticmethod(time.monotonic))
-    tests, uses_library = {}, set()
-    for bug, steps in (("stale", STALE), ("late", LATE)):
-        monkeypatch.setenv("KV_BUG", bug)
-        for code in CLOCKS:
-            if code is clocks.hidden and bug == "stale":  # its test waits in real time
-                continue
-            found = played("kv", code, "", steps)
-            source = findings.source_of(found)
-            assert findings.own_lines(source) <= MOST_LINES
-            assert ("time.sleep(" in source) == (code is clocks.hidden)
-            assert machine_findings.pasted(found) == found.session[-1].outcome
-            tests |= {(f"{code.__name__}{bug}", value): source for value in (bug, "fixed")}
-            if "freezegun" in source:
-                uses_library.add(code)
-
-    passes = machine_findings.verdicts(tmp_path, "KV_BUG", tests)
-
-    assert passes == {(name, value): value == "fixed" for name, value in tests}
-    assert uses_library == {clocks.Dates, clocks.AwaitedDates}

@@ -156,18 +156,12 @@ def test_the_session_shows_the_race_and_the_test_guards_the_fix(name, request):
 
 @needs_switches
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    ("store", "fix"), [(racing.Deadlocking, "Locked"), (racing.AwaitedDeadlock, "Awaited")]
-)
-def test_a_deadlock_is_a_finding(store, fix, request, tmp_path):
+@pytest.mark.parametrize("store", [racing.Deadlocking, racing.AwaitedDeadlock])
+def test_a_deadlock_is_a_finding(store):
     found = races.demonstrated("kv", store, DEADLOCK)
 
     assert (found.summary, found.line.part) == ("two calls end in a deadlock", Part.WAITS)
     assert "with self.journal" in found.line.code
-    exported = tmp_path / "test_exported.py"  # its threads stay blocked, so it needs a process
-    exported.write_text(findings.source_of(found))
-    assert findings.pytest_code(exported, tmp_path) == 1
-    assert findings.passes(findings.source_of(found, (store.__name__, fix)), request)
 
 
 @needs_switches

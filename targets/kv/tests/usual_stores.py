@@ -44,6 +44,26 @@ class Plain:
         self.rows.pop(damaged(key, KEY_BUGS), None)
 
 
+class Picky(Plain):
+    """A store whose fix for each bug of `Plain` is to reject the data that it would damage."""
+
+    def _key(self, key):
+        if any(damage(key) != key for damage in KEY_BUGS.values()):
+            raise ValueError("the key is not supported")
+        return key
+
+    def get(self, key):
+        return super().get(self._key(key))
+
+    def set(self, key, value):
+        if any(damage(value) != value for damage in VALUE_BUGS.values()):
+            raise ValueError("the value is not supported")
+        super().set(self._key(key), value)
+
+    def delete(self, key):
+        super().delete(self._key(key))
+
+
 class Cache:
     """A cache that hides its expired keys until `sweep` removes them."""
 
