@@ -74,8 +74,8 @@ class Writer:
         steps = [*self._script.steps(self._story[:-1]), *map(Step, before)]
         shown = self._script.script(steps, last, check, line)
         tested = self._script.script([*self._test_steps(), *map(Step, before)], last, check, line)
-        if shown is None or tested is None:
-            return owed.words, None
+        if shown is None or tested is None:  # a long story has no room for the guards
+            return owed.words, shown
         return owed.words, dataclasses.replace(tested, session=shown.session)
 
     def _test_steps(self) -> Iterator[Step]:

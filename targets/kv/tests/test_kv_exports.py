@@ -51,7 +51,6 @@ OWN_BUGS = [
     (own.Small, "capacity=4", "smaller", [LOSES]),
     (test_kv_findings.Faulty, "", "empty", []),
     (test_kv_findings.Faulty, "", "raises", []),
-    (test_kv_findings.Faulty, "", "hangs", []),
     (test_kv_findings.Faulty, "", "triples", []),
     (test_kv_findings.Faulty, "", "counts-text", []),
     (test_kv_findings.Strict, "methods.delete=remove", "keeps", []),
@@ -180,6 +179,9 @@ def test_the_bugs_in_stores_of_other_shapes(tmp_path):
         exported(code, declarations, bug, switch(own, bug), keys)
         for code, declarations, bug, keys in OWN_BUGS
     ]
+    # The search has no watchdog here, so only the exported test meets a call that really blocks.
+    hang = exported(test_kv_findings.Faulty, "", "hangs", switch(own, "hangs"))
+    bugs.append(hang._replace(injecting=switch(own, "blocks")))
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 

@@ -1,5 +1,7 @@
 """A finding of a store is a few calls, and a test that needs nothing of fuzzfarm."""
 
+import threading
+
 import pytest
 
 from fuzzfarm.targets.kv.explaining.assessing import assess
@@ -27,6 +29,8 @@ class Faulty(stores.Lazy):
             return value[0]
         if value == b"y" and "hangs" in stores.BUGS:
             raise Hang
+        if value == b"y" and "blocks" in stores.BUGS:
+            threading.Event().wait()
         return (value or None) if "empty" in stores.BUGS else value
 
     def ttl(self, key):
