@@ -19,6 +19,7 @@ from fuzzfarm.harness.output.group_description import of_run
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.aliases import Aliases
+from fuzzfarm.reports.bench.size import write_state
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.reports.markdown import markdown
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
@@ -33,7 +34,7 @@ SIZES = (24, 96)
 def homes(tmp_path_factory):
     made = {size: open_home(tmp_path_factory.mktemp("state")) for size in SIZES}
     for size, home in made.items():
-        size.write_state(home, size)
+        write_state(home, size)
     return made
 
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
+TYPE_CHECKING = False  # importing `typing` would slow down `import fuzzfarm`
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.owed import Owed
 
@@ -54,8 +53,7 @@ class Violation(AssertionError):
         owed: Owed | None = None,
         facts: object = None,
     ) -> None:
-        self.symptom = oracle
-        """The summary without the name of the check."""
+        self.symptom = oracle  # the summary without the name of the check
         if check:
             oracle = f"{check}: {oracle}"
         lines = [f"{oracle}: {detail}" if detail else oracle]
@@ -71,15 +69,16 @@ class Violation(AssertionError):
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 
-    def extended(self, suffix: str, *, key: str | None = None) -> Violation:
-        """Return a copy with `suffix` after its summary, and `key` or `suffix` after its key."""
-        whole = self.oracle + (suffix if key is None else key)
-        copy = Violation(
-            self.summary + suffix, self.detail, key=whole, owed=self.owed, facts=self.facts
-        )
-        copy.symptom = self.symptom + suffix
-        copy.args = (copy.summary + str(self).removeprefix(self.summary),)
-        return copy
+
+def extended(violation: Violation, suffix: str, *, key: str | None = None) -> Violation:
+    """Return a copy with `suffix` after its summary, and `key` or `suffix` after its key."""
+    summary = violation.summary + suffix
+    whole = violation.oracle + (suffix if key is None else key)
+    copy = Violation(summary, violation.detail, key=whole, owed=violation.owed)
+    copy.facts = violation.facts
+    copy.symptom = violation.symptom + suffix
+    copy.args = (summary + str(violation).removeprefix(violation.summary),)
+    return copy
 
 
 def shown(value: object) -> str:

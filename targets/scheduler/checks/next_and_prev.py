@@ -37,7 +37,7 @@ from fuzzfarm.targets.scheduler.interface import (
     Refused,
     supported_query,
 )
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation, extended
 
 _SECOND: Final = datetime.timedelta(seconds=1)
 _MINUTE: Final = datetime.timedelta(minutes=1)
@@ -125,7 +125,7 @@ def _blamed(broken: Violation, question: Question, subject: Cron, upwards: bool)
         else:
             needs += [needed] if needed in _NEEDED else []
     wording = "".join(f", {_NEEDED_WORDING.get(needed, needed)}" for needed in needs)
-    return broken.extended(wording, key="".join(f", {needed}" for needed in needs))
+    return extended(broken, wording, key="".join(f", {needed}" for needed in needs))
 
 
 def _by_first_library(

@@ -16,7 +16,7 @@ from fuzzfarm.targets.sql.checks.lexing import LITERALS, Lexer
 from fuzzfarm.targets.sql.inputs import owed_pairs, promised_pairs
 from fuzzfarm.targets.sql.inputs.pairs import AS_BEFORE, Claim, Pair
 from fuzzfarm.targets.sql.interface import Digest, Features
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation, extended
 from fuzzfarm.targets.toolkit.rules import Rule
 
 _KINDS: Final = frozenset(kind.value for kind in LITERALS)
@@ -92,4 +92,4 @@ def _violation_of(example: Pair, digest: Digest, features: Features) -> Violatio
 
 def _with_key(violation: Violation, suffix: str) -> Violation:
     assert isinstance(violation.broken, Rule), "each claim has a rule"
-    return violation.broken.broken(violation.extended("", key=suffix))
+    return violation.broken.broken(extended(violation, "", key=suffix))

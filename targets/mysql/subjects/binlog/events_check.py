@@ -24,7 +24,7 @@ from fuzzfarm.targets.mysql.subjects.binlog.events import Event, draw_event, pac
 from fuzzfarm.targets.mysql.subjects.binlog.replication import Reader, Setting
 from fuzzfarm.targets.mysql.subjects.binlog.tables import BinlogTable, draw_table
 from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation, extended
 
 MISSING: Final = object()
 
@@ -38,7 +38,7 @@ def check(data: bytes, subject: Reader) -> None:
         _check(choices, subject, setting)
     except Violation as violation:
         how = _how(data, subject, setting, violation.oracle)
-        raise violation.extended(how) from None
+        raise extended(violation, how) from None
 
 
 def _setting(choices: Choices) -> Setting:
