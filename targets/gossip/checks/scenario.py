@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.gossip.checks.operation_table import STEPS, Action
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, NAMES, SETTLE
-from fuzzfarm.targets.gossip.operations import STEPS, Action
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit.operations import Operation
 

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.checks.operation_table import Action
 from fuzzfarm.targets.gossip.checks.wording import NoStranger, SameValues, SameViews
 from fuzzfarm.targets.gossip.explaining import replaying
 from fuzzfarm.targets.gossip.explaining.reducing import reduced
-from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit import story_scripts, writing

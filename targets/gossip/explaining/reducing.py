@@ -8,9 +8,9 @@ from dataclasses import replace
 from typing import Final
 
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
+from fuzzfarm.targets.gossip.checks.operation_table import Action
 from fuzzfarm.targets.gossip.explaining.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.interface import Features
-from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
 from fuzzfarm.targets.toolkit import costs, same_failure

@@ -9,9 +9,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.gossip.checks.machine.node_errors import Incident
+from fuzzfarm.targets.gossip.checks.operation_table import Action
 from fuzzfarm.targets.gossip.explaining import caught_errors
 from fuzzfarm.targets.gossip.interface import Features
-from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit.program_code import ProgramCode

@@ -12,9 +12,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.checks.operation_table import METHODS, NOW
 from fuzzfarm.targets.gossip.checks.wording import problem
 from fuzzfarm.targets.gossip.interface import OWNED, Envelope, Features
-from fuzzfarm.targets.gossip.operations import METHODS, NOW
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.binding import Binding, Role
 from fuzzfarm.targets.kit.code import Code

@@ -11,12 +11,12 @@ import random
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.gossip.checks.operation_table import STEPS, Action
 from fuzzfarm.targets.gossip.checks.scenario import story_of
 from fuzzfarm.targets.gossip.explaining.replaying import make, play, simulation_for, source_of
 from fuzzfarm.targets.gossip.inputs import scenarios
 from fuzzfarm.targets.gossip.inputs.scenarios import FORMAT, KEY, SETTLE
 from fuzzfarm.targets.gossip.interface import EVENTUAL
-from fuzzfarm.targets.gossip.operations import STEPS, Action
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
 from fuzzfarm.targets.kit import histories

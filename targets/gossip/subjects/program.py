@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from typing import Final
 
-from fuzzfarm.targets.gossip.operations import METHODS
+from fuzzfarm.targets.gossip.checks.operation_table import METHODS
 from fuzzfarm.targets.kit.operation_table import requests
 from fuzzfarm.targets.toolkit.program.operations import NEW, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject

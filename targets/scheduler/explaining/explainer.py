@@ -14,6 +14,7 @@ from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import concurrent, expressions, rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Culprit, kind_of
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.explaining import writing
 from fuzzfarm.targets.scheduler.explaining.observing import observe
 from fuzzfarm.targets.scheduler.explaining.reducing import (
@@ -27,7 +28,6 @@ from fuzzfarm.targets.scheduler.explaining.runs import Ending
 from fuzzfarm.targets.scheduler.explaining.writing import StoryWriter
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
 from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, decode
-from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase

@@ -13,8 +13,8 @@ from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.story_scripts import raising_line
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.interface import ADDING
-from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.scheduler.subjects.code_samples import SAMPLE, SAMPLE_S, sample_job
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler

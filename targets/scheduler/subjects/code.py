@@ -26,9 +26,9 @@ from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.guesses import Basis, Question
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.kit.timeline import Timeline, imported
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Features, NextTime, Parts, Trait
-from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects import code_guesses
 from fuzzfarm.targets.scheduler.subjects.code_methods import roles_of
 from fuzzfarm.targets.scheduler.subjects.code_samples import (

@@ -12,8 +12,8 @@ from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.binding import Binding, Role
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import MisfitError
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE, SchedulerRow
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
-from fuzzfarm.targets.scheduler.operations import TABLE, SchedulerRow
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
 from fuzzfarm.targets.support import signatures
 

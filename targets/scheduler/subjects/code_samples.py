@@ -20,8 +20,8 @@ from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
-from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.scheduler.subjects import program
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, constructor_of, methods_of
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape

@@ -6,8 +6,8 @@ import datetime
 from typing import Final
 
 from fuzzfarm.targets.kit.operation_table import requests
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE, ZONE_NOTE
 from fuzzfarm.targets.scheduler.interface import ADDING, Run
-from fuzzfarm.targets.scheduler.operations import TABLE, ZONE_NOTE
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.program.operations import NEW, OPEN, Interface, Kind, Operation
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramError

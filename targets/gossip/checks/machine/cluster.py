@@ -11,6 +11,7 @@ from typing import Any, Final
 from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues, describe
 from fuzzfarm.targets.gossip.checks.machine.node_errors import NodeErrors
+from fuzzfarm.targets.gossip.checks.operation_table import Action
 from fuzzfarm.targets.gossip.checks.wording import (
     KEY_DIFFERS,
     STRANGER_JOINS,
@@ -23,7 +24,6 @@ from fuzzfarm.targets.gossip.checks.wording import (
 )
 from fuzzfarm.targets.gossip.inputs import damage
 from fuzzfarm.targets.gossip.interface import OWNED, STRANGER, Implementation, SimulatedMember
-from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown

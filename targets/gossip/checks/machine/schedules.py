@@ -7,8 +7,8 @@ from hypothesis.stateful import precondition, rule
 
 from fuzzfarm.targets.gossip.checks.machine.cluster import USUAL_DELAY_S
 from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
+from fuzzfarm.targets.gossip.checks.operation_table import Action
 from fuzzfarm.targets.gossip.interface import SimulatedMember
-from fuzzfarm.targets.gossip.operations import Action
 from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 

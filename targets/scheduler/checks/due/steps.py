@@ -21,10 +21,10 @@ from fuzzfarm.targets.scheduler.checks.due.model import (
     Job,
     OneOffJob,
 )
+from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, Parts, is_job_error
-from fuzzfarm.targets.scheduler.operations import TABLE
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import RejectionError
