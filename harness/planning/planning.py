@@ -74,7 +74,7 @@ class Plan(NamedTuple):
     """The input files that a run with 0 executions runs instead of the seeds and the corpus."""
     notes: Sequence[Event] = ()
     """The events about the parts of the project that the jobs inherit or leave out."""
-    review: Callable[[Iterable[Envelope]], Iterable[Envelope]] = iter
+    on_events: Callable[[Iterable[Envelope]], Iterable[Envelope]] = iter
     """A function that may add to the events of the run, and change its last one."""
     omitted: Sequence[Item] = ()
     """The items of the account that no job will report on."""

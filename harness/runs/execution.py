@@ -162,7 +162,7 @@ def _publish(
     from fuzzfarm.harness.runs.account import settled
     from fuzzfarm.harness.runs.run_status import NOT_TESTED
 
-    events = settled(plan, plan.review(events), forwards_evidence=plan.options.mode.is_steered)
+    events = settled(plan, plan.on_events(events), forwards_evidence=plan.options.mode.is_steered)
     if plan.options.mode.must_finish:
         events = _with_true_end(events, plan.options, stop)
     code = NOT_TESTED

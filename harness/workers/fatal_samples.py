@@ -62,7 +62,9 @@ def guarded(settings: Mapping[str, Any], take_samples: Callable[[], object]) -> 
         nonlocal begun
         begun += 1
         if death is not None and begun == death.number:
-            raise FatalCall(call, death.failure, death.failure.type, is_first=begun == 1)
+            failure = death.failure
+            is_hang = failure.kind == "hang"
+            raise FatalCall(call, failure, failure.type, is_hang=is_hang, is_first=begun == 1)
 
     with contextlib.nullcontext() if death is None else calls.announcing(stop_in_time):
         yield

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import dis
 import re
 import traceback
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.calls import Call, Ending
@@ -66,11 +68,17 @@ def is_accident_of_guess(code: Code, call: Call) -> bool:
     if isinstance(error, NotImplementedError) or not is_accident(code, call):
         return False
     if isinstance(error, TypeError):  # a decorator may hide that the method needs more arguments
-        return not call.arguments and "argument" not in str(error)
+        return not call.arguments and not _is_in_forwarding(error)
     is_unrelated = isinstance(error, NameError | ZeroDivisionError | RuntimeError)
     if isinstance(error, AttributeError):
         is_unrelated = error.obj is not None and code.is_own(type(error.obj).__module__)
     return is_unrelated or not (call.arguments or call.keywords)
+
+
+def _is_in_forwarding(error: Exception) -> bool:
+    """Return whether an error comes from a call with `*arguments`, which did not fit its callee."""
+    entry = rejections.innermost(error)
+    return dis.opname[entry.tb_frame.f_code.co_code[entry.tb_lasti]] == "CALL_FUNCTION_EX"
 
 
 def _fits_hints(code: Code, call: Call) -> bool | None:

@@ -1,8 +1,8 @@
 """The interface of a subject of this target.
 
-Your code is a `NextTime` function or a class with the methods in `operations.py`, and may declare
-`Features`. The built-in cron libraries also provide `Cron`, for the checks that need to know their
-whole dialect.
+Your code is a `NextTime` function or a class with the methods in `checks/operation_table.py`, and
+may declare `Features`. The built-in cron libraries also provide `Cron`, for the checks that need to
+know their whole dialect.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.kit import life_cycle
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler import operations
+from fuzzfarm.targets.scheduler.checks import operation_table
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
@@ -29,11 +29,11 @@ NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
 """A function that returns the first match of an expression after a time, in that time's zone."""
 
 
-ADDING: Final = tuple(row.name for row in operations.TABLE.values() if row.timing)
+ADDING: Final = tuple(row.name for row in operation_table.TABLE.values() if row.timing)
 """The operations that add a job with a cron expression, an interval or one due time."""
-OPERATIONS: Final = (*operations.TABLE, *life_cycle.OPERATIONS)
+OPERATIONS: Final = (*operation_table.TABLE, *life_cycle.OPERATIONS)
 """The keys of the setting `methods`."""
-OPERATION_TRAITS: Final = tuple(row.trait for row in operations.TABLE.values() if row.is_trait)
+OPERATION_TRAITS: Final = tuple(row.trait for row in operation_table.TABLE.values() if row.is_trait)
 """The traits of having an optional operation, in addition to those in `Trait`."""
 
 

@@ -135,10 +135,12 @@ class FatalCall(BaseException):
     It is no Exception, so that the search for a shape does not catch it.
     """
 
-    def __init__(self, call: Call, failure: object, cause: str, *, is_first: bool) -> None:
+    def __init__(
+        self, call: Call, failure: object, cause: str, *, is_hang: bool, is_first: bool
+    ) -> None:
         super().__init__(cause)
         self.error = ProcessEndedError(failure, cause)
-        self.is_hang = cause == "Hang"
+        self.is_hang = is_hang
         self.is_first = is_first
         """Whether the code has not answered any call before."""
         earlier = recordings[-1] if recordings else ()

@@ -1,7 +1,8 @@
 """Lets a state machine get new rules, while the test cases that users have stored keep replaying.
 
-A stored test case selects rules and values by their positions, so any new rule changes its meaning.
-A revised machine therefore marks its test cases, and names the machine that replays the others:
+A stored test case selects rules and values by their positions. Crashes and kept inputs also store
+their steps by name, so a new rule needs no revision: it changes only the meaning of corpus inputs.
+The mark has room for two revisions, so add no third. A revised machine works like this:
 
 - Its only `initialize` rule takes `data=st.data()`, and begins with `mark(data)`.
 - Its class attribute `former` is the machine class with the old rules and their old strategies.

@@ -138,7 +138,7 @@ class Diff:
             end = started._replace(
                 event=RunFinished(StopReason.NOTHING_LEFT.stored(), NOT_TESTED, (), (), (), wall_s)
             )
-            plan = Plan(self.home, [], options, review=review, conclude=conclude)
+            plan = Plan(self.home, [], options, on_events=review, conclude=conclude)
             return execute_elsewhere(plan, lambda _: [started, end], sinks)
         request = dataclasses.replace(self.request, selections=[job.name for job in jobs])
 
@@ -152,7 +152,7 @@ class Diff:
             if request.budget_s is not None:
                 options = dataclasses.replace(options, reserved_s=options.reserved_s + built_s)
             reviewed = plan._replace(
-                options=options, review=review, conclude=conclude, owes_kept_inputs=False
+                options=options, on_events=review, conclude=conclude, owes_kept_inputs=False
             )
             return execute(reviewed, sinks)
 

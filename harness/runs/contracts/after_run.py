@@ -76,17 +76,17 @@ def attached(plan: Plan) -> Plan:
 
     The time for `--save` is announced in addition.
     """
-    review = _Review(plan)
+    surveys = _Surveys(plan)
     return plan._replace(
         options=dataclasses.replace(
-            plan.options, reserved_s=review.reserved_s, saving_s=review.saving_s
+            plan.options, reserved_s=surveys.reserved_s, saving_s=surveys.saving_s
         ),
-        review=lambda run: review.reviewed(plan.review(run)),
-        conclude=lambda results: (*plan.conclude(results), *review.unsaved),
+        on_events=lambda run: surveys.append_to(plan.on_events(run)),
+        conclude=lambda results: (*plan.conclude(results), *surveys.unsaved),
     )
 
 
-class _Review:
+class _Surveys:
     """The surveys of one run."""
 
     def __init__(self, plan: Plan) -> None:
@@ -106,7 +106,7 @@ class _Review:
                 self._time_s(budget_s) * len(self._subjects), 2 * SHARE * budget_s
             )
 
-    def reviewed(self, run: Iterable[Envelope]) -> Iterator[Envelope]:
+    def append_to(self, run: Iterable[Envelope]) -> Iterator[Envelope]:
         """Yield the events of the run, with those of the surveys before the last one."""
         for envelope in run:
             event = envelope.event
