@@ -1,4 +1,4 @@
-"""Makes inputs with sizes next to a boundary, and with lengths that disagree.
+"""Makes inputs with sizes next to a boundary.
 
 Resizing adjusts the surrounding length fields, but not checksums, counts or offsets.
 """
@@ -44,7 +44,7 @@ def parent_field(search: Search, seeds: Sequence[bytes]) -> Field:
 
 
 class SizeSearch:
-    """The state of both strategies. No input is larger than `limit_bytes`."""
+    """The state of the strategy. No input is larger than `limit_bytes`."""
 
     def __init__(
         self, search: Search, own: tuple[str, ...], limit_bytes: int, seeds: Sequence[bytes]
@@ -70,14 +70,6 @@ class SizeSearch:
                 if clock.searching_s() >= until_s:
                     break
             self._spent_s[low, high] += clock.searching_s() - began_s
-
-    def falsify(self, budget_s: float) -> None:
-        """Execute inputs in which one length field disagrees with its record."""
-        until_s = clock.searching_s() + budget_s
-        while clock.searching_s() < until_s:
-            field, known = self._parent()
-            for _ in range(BATCH if known else 0):
-                self._try(field, size_mutations.with_wrong_length(self._draw, field.data, known))
 
     def _parent(self) -> tuple[Field, Sequence[records.Record]]:
         """Return a field with its records, at times an earlier one with much intact framing.

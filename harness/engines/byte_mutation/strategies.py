@@ -142,7 +142,6 @@ def _stages(search: Search, setup: Setup) -> Iterator[Strategy]:
     if not setup.trusts_grammar:
         sizes = SizeSearch(search, setup.own, setup.resized_bytes, setup.seeds)
         yield Strategy("sizes", sizes.resize, 0.2, 0.02)
-        yield Strategy("lengths", sizes.falsify, 0.1, 0.01)
     if setup.growth_share:
         growth = GrowthSearch(search, setup.seeds, setup.growth_share)
         yield Strategy("growth", growth.step, 0.01, setup.growth_share, growth.is_ready)

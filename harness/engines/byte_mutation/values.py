@@ -22,7 +22,7 @@ MOST_WORDS: Final = 400
 
 
 class ValueMutations:
-    """The mutations of numbers and options."""
+    """The mutations of a function's options, which no other strategy aims at."""
 
     def __init__(self, search: Search) -> None:
         self._search = search

@@ -49,33 +49,6 @@ def _nested(data, read_length, depth):
     return _nested(rest, read_length, depth - 1) if depth > 1 else rest
 
 
-def cut_header(data):
-    """Inside three exact layers, the last option ends within its own length field."""
-    body = _nested(data, lambda it: (int.from_bytes(it[1:3]) * 7 // 7, it[3:]), 3)
-    names = []
-    while body:
-        if len(body) < 3:
-            if names == [b"first option", b"second option"]:
-                raise BugError("cut header")
-            raise ValueError
-        size = int.from_bytes(body[1:3])
-        names.append(body[3 : 3 + size])
-        body = body[3 + size :]
-
-
-def chunked(data):
-    """Inside a valid chunk of a valid body, a string is longer than the chunk."""
-    head, _, body = data.partition(b"\r\n\r\n")
-    size, _, rest = body.partition(b"\r\n")
-    if {b"Length: %d" % len(body): 1}.get(head) is None or not rest.endswith(b"\r\n"):
-        raise ValueError
-    if {b"%x" % (len(rest) - 2): 1}.get(size) is None:
-        raise ValueError
-    count, _, text = rest[:-2].partition(b":")
-    if count == b"26" and len(text) < 26:
-        raise BugError("chunked")
-
-
 def behind(data):
     """A second bug is reached only by inputs that otherwise fail in a known way."""
     if data[:2] == b"go":
@@ -154,18 +127,10 @@ def sorting(data):
     return sorted({word: len(word) for word in data.split()}.items())
 
 
-def _layer(body):
-    return b"L" + len(body).to_bytes(2) + body
-
-
 SEEDS = {
     "frame": b"FR\0\0\0\x0b\0\5alice\0end",
     "lines": b"note=one\r\nnext=two\r\n",
     "netstring": b"5:hello,",
-    "cut_header": _layer(
-        _layer(_layer(b"".join(map(_layer, (b"first option", b"second option", b"third option")))))
-    ),
-    "chunked": b"Length: 35\r\n\r\n1d\r\n26:abcdefghijklmnopqrstuvwxyz\r\n",
     "behind": b"hello",
     **dict.fromkeys(("hanging", "dying", "raising"), b"a=(b;c);d=(e);"),
     "slicing": b"words one two",

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import random
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -70,11 +69,9 @@ def fields_of(data: bytes, calls: Sequence[Call]) -> list[Field]:
             if value.sizer is None and value.limit > MOST_PADDING and not layout.has_later(index):
                 break  # it takes whatever later calls would get
         elif value.kind == "range" and index not in sizers and value.limit:
-            other = functools.partial(_other_number, value)
-            fields.append(Field(b"%d" % (value.low + value.content), put, call.site, 0, other))
+            fields.append(Field(b"%d" % (value.low + value.content), put, call.site, 0))
         elif index not in sizers and value.content:
-            other = functools.partial(_other_bytes, value.content)
-            fields.append(Field(value.content, put, call.site, 0, other))
+            fields.append(Field(value.content, put, call.site, 0))
     return fields
 
 
@@ -237,22 +234,3 @@ def _range(value: _Value, offset: int, left: int) -> bytes:
 
 def _width(limit: int) -> int:
     return (limit.bit_length() + 7) // 8
-
-
-def _other_number(value: _Value, rng: random.Random) -> bytes:
-    near = value.content + rng.randint(-8, 8)
-    small = rng.getrandbits(rng.randint(1, value.limit.bit_length()))
-    choices = (0, value.limit, near, small, small - value.low, *[rng.randint(0, value.limit)] * 3)
-    return b"%d" % (value.low + rng.choice(choices) % (value.limit + 1))
-
-
-def _other_bytes(raw: bytes, rng: random.Random) -> bytes:
-    way, width = rng.randrange(6), len(raw)
-    if way < 2:
-        return rng.randbytes(width)
-    if way < 4:
-        at = rng.randrange(width)
-        return raw[:at] + rng.randbytes(1) + raw[at + 1 :]
-    half = 1 << 8 * width - 1
-    number = rng.choice((0, 1, -1, half, half - 1)) if way == 4 else rng.getrandbits(8)
-    return (number % (2 * half)).to_bytes(width, "little")

@@ -20,7 +20,7 @@ class Field:
     weight: float = 1.0
     """The relative number of mutations of text and bytes that this field gets."""
     vary: Callable[[random.Random], bytes] | None = None
-    """A function that returns other content, if the value is a number or an option."""
+    """A function that returns other content, if the value is a further argument or an option."""
 
 
 Split = Callable[[bytes, Any, Callable[[bytes], object]], Sequence[Field]]

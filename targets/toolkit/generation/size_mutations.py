@@ -1,6 +1,6 @@
-"""Mutations of sizes for any format: a part of an exact size, and a length that disagrees.
+"""Gives a part of an input an exact size, in any format.
 
-Both keep the length fields around the change consistent, so that the input gets past the outer
+The length fields around the change stay consistent, so that the input gets past the outer
 layers of a parser. Byte-level mutations would have to change several places at once for that.
 """
 
@@ -69,31 +69,6 @@ def resizer(draw: Draw, data: bytes, known: Sequence[Record]) -> Resize:
         return grown(size - counted - excess) if way < 5 and excess > 0 else made
 
     return resize
-
-
-def with_wrong_length(draw: Draw, data: bytes, known: Sequence[Record]) -> bytes:
-    """Return the input with one of its `known` records at odds with its length field.
-
-    The records around it stay consistent. Either the field changes, or the bytes that it counts.
-    """
-    field = _record(draw, known)
-    outer = _enclosing(draw, known, field.start, field.last)
-    style, length = draw.integer(0, STYLES - 1), field.last - field.first
-    limit = outer[0].last if outer else len(data)
-    way = draw.integer(0, 5)
-    if way < 3:
-        past = draw.choice((field.last, limit, limit, len(data))) - field.first
-        value = past + draw.choice((1, 1, 2, 4, 1 << draw.integer(3, 32)))
-        made = field.widened(data, value if way else draw.integer(0, length - 1), style)
-    elif way < 5:  # the enclosing record ends within this one, or within its length field
-        last = draw.choice((field.end, field.last - 1))
-        cut = draw.integer(field.start, last) if draw.chance(0.6) else last
-        made = data[:cut] + data[limit:]
-    else:
-        made = data[: field.last] + draw.binary(1, 4) + data[field.last :]
-    made = records.adjusted(made, outer, len(made) - len(data), style)
-    # A parser that reads past the record notices nothing if more data follows.
-    return made + data if draw.chance(0.2) else made
 
 
 def _repeater(draw: Draw, data: bytes, known: Sequence[Record]) -> Resize:

@@ -31,7 +31,7 @@ atheris.Fuzz()
 """
 
 
-@pytest.mark.parametrize("name", ["frame", "lines", "netstring", "cut_header", "chunked"])
+@pytest.mark.parametrize("name", ["frame", "lines", "netstring"])
 def test_the_size_search_alone_finds(name, monkeypatch):
     monkeypatch.setattr(sizes, "_constants", [])
     source = pathlib.Path(parsers.__file__).read_text()
@@ -43,7 +43,7 @@ def test_the_size_search_alone_finds(name, monkeypatch):
             getattr(parsers, name)(data)
 
     trial = Trial(subject, [parsers.SEEDS[name]])
-    trial.run(60_000, ["sizes", "lengths"], parsers.BugError, resized_bytes=sizes.ROOM_BYTES)
+    trial.run(60_000, ["sizes"], parsers.BugError, resized_bytes=sizes.ROOM_BYTES)
     assert parsers.BugError in trial.failures
     assert max(map(len, trial.executed)) <= sizes.ROOM_BYTES
 

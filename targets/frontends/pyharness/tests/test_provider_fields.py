@@ -1,6 +1,5 @@
 """A changed value arrives whole at its call of the real provider, and leaves the others alone."""
 
-import random
 import sys
 
 import pytest
@@ -58,13 +57,13 @@ def test_text_arrives_whole_in_each_value(reader, data, text):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("reader", READERS)
-@given(data=st.binary(max_size=300), seed=st.integers(0, 99))
-def test_a_number_changes_by_itself(reader, data, seed):
+@given(data=st.binary(max_size=300), number=st.integers(0, 999))
+def test_a_number_changes_by_itself(reader, data, number):
     before = values(reader, data)
     for field in fields(reader, data):
         assert values(reader, field.put(field.data)) == before
-        if field.vary is not None:
-            after = values(reader, field.put(field.vary(random.Random(seed))))
+        if not field.weight:
+            after = values(reader, field.put(b"%d" % number))
             assert sum(one != other for one, other in zip(before, after, strict=True)) <= 1
 
 
