@@ -22,7 +22,7 @@ from fuzzfarm.targets.toolkit.features import feature
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
     from hypothesis.stateful import RuleBasedStateMachine
 
-    from fuzzfarm.targets.scheduler.actions import Action
+    from fuzzfarm.targets.scheduler.checks.actions import Action
     from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 
 NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]

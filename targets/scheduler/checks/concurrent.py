@@ -26,7 +26,7 @@ from fuzzfarm.targets.kit.races.plans import (
     plans,
 )
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler, Shape

@@ -14,8 +14,8 @@ from typing import Final
 
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.reduction import replaced
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.kit.binding import Binding
 from fuzzfarm.targets.kit.call_writer import Awaiting, CallWriter
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock, time_literal
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, OwnParts

@@ -11,8 +11,8 @@ from fuzzfarm.targets.kit.races import explaining
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.races.plans import WAIT, Operations
 from fuzzfarm.targets.kit.spelling import Spelling
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import concurrent, expressions, rules
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Culprit, kind_of
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.explaining import writing

@@ -12,7 +12,7 @@ from fuzzfarm.targets.kit import clock_use
 from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.story_scripts import raising_line
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts

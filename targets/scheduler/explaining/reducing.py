@@ -14,8 +14,8 @@ from typing import Final, TypeVar
 
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import expressions
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES, Steps
 from fuzzfarm.targets.scheduler.inputs import probes

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit import writing
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.judging import OwedRuns
 from fuzzfarm.targets.scheduler.explaining.calls import StepWriter, name_in
 from fuzzfarm.targets.scheduler.explaining.observing import Outcome

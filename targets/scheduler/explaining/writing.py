@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.kit import spelling, story_scripts, writing
 from fuzzfarm.targets.kit.story_scripts import Story
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.judging import OwedRuns
 from fuzzfarm.targets.scheduler.checks.due.next_times import OwedTime
 from fuzzfarm.targets.scheduler.explaining.calls import IMPORTS, StepWriter

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.kit import accidents, guesses, sample_sessions
 from fuzzfarm.targets.kit.guesses import Basis, Question
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE, SchedulerRow
 from fuzzfarm.targets.scheduler.interface import ADDING
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method, with_partners

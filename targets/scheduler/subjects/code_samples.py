@@ -19,7 +19,7 @@ from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.interface import ADDING, Features
 from fuzzfarm.targets.scheduler.subjects import program

@@ -14,7 +14,7 @@ from fuzzfarm.targets.kit.binding import Binding
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.life_cycle import Instance, LifeCycle
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import ADDING, Behavior, JobError, Run, is_job_error
 from fuzzfarm.targets.scheduler.subjects.code_methods import Method

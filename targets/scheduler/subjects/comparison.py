@@ -12,8 +12,8 @@ from typing import Final
 from fuzzfarm.targets.kit.clock_use import ClockUse
 from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import expressions
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.explaining.calls import StepWriter
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
 from fuzzfarm.targets.scheduler.inputs import examples, probes

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.machine.disk import MemoryDisk
 from fuzzfarm.targets.scheduler.interface import Features, Parts, Run
 from fuzzfarm.targets.scheduler.reference.faults import planted

@@ -10,8 +10,8 @@ import calendar
 import datetime
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     RANGES,
     dialect_of,

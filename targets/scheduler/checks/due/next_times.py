@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.kit.operations import StepLog
-from fuzzfarm.targets.scheduler.actions import Action
 from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import slots

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.timeline import Timeline
-from fuzzfarm.targets.scheduler.actions import Action
+from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.intervals import IntervalJob
 from fuzzfarm.targets.scheduler.checks.due.judging import Judge, OwedRuns, WrongRunsError
