@@ -9,6 +9,7 @@ from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets.toolkit.oracles import extended
 
 SUBJECT = """
 import os
@@ -60,7 +61,9 @@ def test_values_are_not_part_of_the_title():
 
 
 def test_an_extended_violation_keeps_its_values():
-    error = Violation("wrong", "here", key="old", actual=5).extended(" when split", key=" in parts")
+    error = extended(
+        Violation("wrong", "here", key="old", actual=5), " when split", key=" in parts"
+    )
     assert (error.oracle, str(error)) == ("old in parts", "wrong when split: here\n  actual:   5")
 
 
