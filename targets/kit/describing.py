@@ -27,7 +27,6 @@ from fuzzfarm.targets.toolkit.kinds import Described, Subject
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.scripts import SET_UP
 
 _NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
 MEMORY_MIB: Final = 1024
@@ -60,7 +59,9 @@ def describe(subject: Subject, argument: str) -> Subject:
             **function.described.settings,
             **entry,
             "own": list(own),
-            SET_UP: _set_up(import_folders, FunctionSettings.of(function.described.settings)),
+            "session_set_up": _set_up(
+                import_folders, FunctionSettings.of(function.described.settings)
+            ),
             "declarations": features.declarations(declared),
         },
         limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},

@@ -20,8 +20,6 @@ from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 ALIAS: Final = "fuzzed_"
 """The prefix that keeps the name of the code under test apart from the other names of a script."""
-SET_UP: Final = "session_set_up"
-"""The key in a subject's settings for the statements with which each of its sessions begins."""
 UNLESS_REJECTED: Final = "unless_rejected()"
 """The context manager that a test defines to accept deliberate exceptions."""
 _IMPORTED_AS: Final = re.compile(rf" as {ALIAS}(\w+)")

@@ -17,11 +17,12 @@ from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.timing.time_limit import cpu_limit
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.scripts import SET_UP, Step
+from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_S: Final = 4.0
@@ -65,8 +66,8 @@ def _stages(
     executed: dict[tuple[str, int], str] = {}
     with _optional(errors):
         found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
-        if found.session and described is not None:
-            set_up = map(Step, described.settings.get(SET_UP, ()))
+        if found.session and loaded.subject.of_target:
+            set_up = map(Step, FunctionSettings.of_subject(loaded.subject).session_set_up)
             found = dataclasses.replace(found, session=(*set_up, *found.session))
     yield found
     if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):

@@ -46,6 +46,8 @@ class FunctionSettings(Settings):
     django: str = ""
     conftests: Sequence[str] = ()
     """The set-up of the project's tests; see `preparation`."""
+    session_set_up: Sequence[str] = ()
+    """The statements with which the session of a built-in target's finding begins."""
     skip: Sequence[str] = ()
     false_properties: Sequence[str] = ()
     record_seconds: float = 0.0
