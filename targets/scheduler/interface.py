@@ -41,11 +41,11 @@ class Trait(enum.StrEnum):
     """The abilities of a scheduler that samples show, and that it must keep."""
 
     VALIDATION = "validation"
-    """It rejects an invalid expression on purpose, so it gets all kinds of them."""
+    """The scheduler rejects invalid expressions deliberately, so the checks send all kinds."""
     FAILING_JOBS = "failing-jobs"
-    """It calls callbacks, which may raise an exception."""
+    """The scheduler runs callbacks, which may raise an exception."""
     SELF_REMOVAL = "self-removal"
-    """It calls callbacks outside its locks, so they may remove their own job."""
+    """The scheduler runs callbacks outside its locks, so a callback may remove its own job."""
 
 
 class JobScheduler(Protocol):

@@ -79,7 +79,7 @@ class _Study:
         self._passed: set[tuple[str, bytes]] = set()
         self._passing = Passing[Feature]()
         self._of_check: dict[str, Passing[Feature]] = collections.defaultdict(Passing)
-        """The same counts for each check alone."""
+        """The passing inputs of each check, counted separately."""
         self._checks = {failing.crash: failing.check for failing in request.failing}
         self._needed: dict[str, dict[Feature, None]] = {}
         """For each crash, the features of all its failing inputs, in the order of execution."""

@@ -110,7 +110,7 @@ def _script(subject: OwnNodes, story: Sequence[Action], ending: _Ending) -> Scri
 
 
 def _ending(subject: OwnNodes, story: Sequence[Action], error: BaseException) -> _Ending:
-    """Return the last step. The simulation itself tells a rejection from an accident."""
+    """Return the last step. The simulation distinguishes a rejection from an accident."""
     call = replaying.source_of(story[-1])
     if isinstance(error, Violation) and story[-1].row.is_checking:
         expected, evidence, line = _evidence(subject, story, error.owed)

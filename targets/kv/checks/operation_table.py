@@ -35,7 +35,7 @@ class Result(enum.Enum):
     """The meanings of a result."""
 
     UNCHANGED = enum.auto()
-    """It needs no conversion, or has no meaning."""
+    """The result needs no conversion, or has no meaning."""
     VALUE = enum.auto()
     """The value that the key has had, or None."""
     PRESENCE = enum.auto()

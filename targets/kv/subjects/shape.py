@@ -197,7 +197,7 @@ class OwnStore:
     parks_threads: bool
     """Whether its threads would otherwise go on waking in real time, after their test case."""
     aliases: Mapping[Aliases, OwnStore] = dataclasses.field(default_factory=dict)
-    """The same store, called through its second methods."""
+    """The calls to a store through its alternative methods, such as `store[key]`."""
     is_small: bool = False
     """Whether it is made with a small capacity or memory limit, whose exact meaning is unknown."""
     is_strict: bool = False

@@ -56,7 +56,7 @@ def assess(failed: FailedCase) -> Assessment:
     elif len(target) > LONGEST_USUAL:
         input_class = InputClass.EXTREME
     if isinstance(owed, Inside):
-        return Assessment(input_class, is_convincing=os.path.isfile(owed.escape))  # noqa: PTH113
+        return Assessment(input_class, is_convincing=os.path.isfile(owed.escape))  # noqa: PTH113 - `Path.is_file` raises for a long name
     return Assessment(input_class)
 
 
