@@ -97,7 +97,7 @@ class ReaderCode(CallWriter, abc.ABC):
     def _statements(self) -> list[str]:
         """Return the statements of `values_of`, of which only the last one reads."""
 
-    def session(self, chunks: Sequence[bytes], made: Sequence[Call]) -> list[str]:  # noqa: ARG002 - for streams
+    def session(self, chunks: Sequence[bytes], made: Sequence[Call]) -> list[str]:  # noqa: ARG002 - a stream reader needs it
         """Return the statements for recorded calls that have read the chunks."""
         return [*self._creation(), *map(self.listed, made)]
 
@@ -105,7 +105,7 @@ class ReaderCode(CallWriter, abc.ABC):
         """Return an expression for the list of values. Of a stream, it takes `count` values."""
         return self.values_from(", ".join(map(literal, chunks)), count)
 
-    def values_from(self, arguments: str, count: int | str) -> str:  # noqa: ARG002 - for streams
+    def values_from(self, arguments: str, count: int | str) -> str:  # noqa: ARG002 - a stream reader needs it
         """Return that expression for chunks and a count that are source code."""
         return f"values_of({arguments})"
 
