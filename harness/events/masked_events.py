@@ -50,7 +50,7 @@ def _field_values(line: str) -> set[str]:
                 if key in _REPRODUCERS or text.startswith(_SENT):
                     sent += f"{text}\n"
                 else:
-                    values |= publishing.field_values(text, sent)
+                    values |= publishing.field_values(text, public=sent)
     return values
 
 

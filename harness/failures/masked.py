@@ -70,15 +70,15 @@ def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
 
 def _field_values(failure: Failure, data: bytes) -> set[str]:
     """Return the credentials in a failure's fields that come from neither its input nor code."""
-    output = "\n".join(dict.fromkeys(_outputs(failure)))
-    if not credential_fields.may_have_fields(output):
+    outputs = [*filter(credential_fields.may_have_fields, dict.fromkeys(_outputs(failure)))]
+    if not outputs:
         return set()
     # Hypothesis builds the values of a test case, so its input need not contain them.
     case, _, rest = failure.text.partition("\n\n")
     case = case if _begins_traceback(rest) and not notes.split(failure.text)[0] else ""
     if failure.kind == "death" or _TRACEBACK in case:
         case = ""
-    return publishing.field_values(output, "\n".join([case, *_code(failure)]), data)
+    return publishing.field_values(*outputs, public="\n".join([case, *_code(failure)]), sent=data)
 
 
 def _begins_traceback(text: str) -> bool:
@@ -213,7 +213,8 @@ def _outputs(failure: Failure) -> Iterator[str]:
         if link.demonstration is not None:
             yield from link.demonstration.texts()
         if link.evidence is not None:  # the text may be cut, and it indents the logs
-            yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
+            yield "\n".join(link.evidence.lines())
+            yield from (log for _, log in link.evidence.logs)
 
 
 def _code(failure: Failure) -> Iterator[str]:

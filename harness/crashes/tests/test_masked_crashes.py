@@ -11,10 +11,13 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Occurrence, exact_fingerprint, named, of
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings, Split, whole
 from fuzzfarm.harness.events.events import Envelope, Noticed, SuiteTestFinished, from_json, to_json
+from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, Failure, Frame
+from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.jobs.logs import MOST_COPIED_BYTES, WorkerLog
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.leaky import TOKEN, environment, leaking_files, leaks
+from fuzzfarm.targets.toolkit.explanations import InputClass
 
 SECRETS = {"API_TOKEN": TOKEN, "OTHER_TOKEN": f"4711{TOKEN[::-1]}", "CUT_KEY": f"{TOKEN[:8]}-1Zz"}
 
@@ -111,6 +114,12 @@ def test_a_secret_in_an_input_stays_masked_where_the_variable_is_not_set(
         crash, _ = store.record(home, dataclasses.replace(seen(raised("no")), data=data))
     example = store.load(home, crash.id).example
     assert (example.data, example.shown) == (data, b"AUTH " + b"*" * len(TOKEN) + b"\n")
+
+
+def test_a_field_does_not_reach_into_the_next_text_of_a_failure() -> None:
+    shown = Demonstration(input_class=InputClass.VALID, function="parser.Function.get_window")
+    failure = dataclasses.replace(raised("no attribute 'tokens'"), demonstration=shown)
+    assert masked(failure, Scope()) is failure
 
 
 def test_the_blob_of_a_test_case_with_a_secret_is_masked() -> None:

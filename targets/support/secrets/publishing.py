@@ -34,15 +34,16 @@ def published(content: AnyStr, *, is_raw: bool = False) -> AnyStr:
     return masker_with(field_values(content) if is_raw else ()).text(content)
 
 
-def field_values(output: str, public: str = "", sent: bytes = b"") -> set[str]:
+def field_values(*outputs: str, public: str = "", sent: bytes = b"") -> set[str]:
     """Return the values of the credential-like fields in output of the code under test.
 
+    A field never spans two outputs, so a name at the end of one does not hide the next.
     Values in source lines, in the text `public` or in the fuzzer's input `sent` are left out.
     """
-    fields = credential_fields.find(output)
+    fields = [field for output in outputs for field in credential_fields.find(output)]
     if not fields:
         return set()
-    known = [public, *(lines for _, lines in re.findall(_SOURCE_LINES, output))]
+    known = [public, *(lines for _, lines in re.findall(_SOURCE_LINES, "\n".join(outputs)))]
     # FuzzedDataProvider makes ASCII text by dropping the highest bit of each byte.
     known += (sent.decode(errors="replace"), sent.decode("latin-1"))
     known.append(sent.translate(_SEVEN_BITS).decode())
