@@ -30,7 +30,9 @@ from fuzzfarm.targets.scheduler.checks.wording import violation
 from fuzzfarm.targets.scheduler.inputs import expressions
 from fuzzfarm.targets.scheduler.inputs.description_options import Wording, wordings
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Refused
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers, Holds
 
 DescribeCase = tuple[str, Wording]
 _FLAWS: Final = (
@@ -55,7 +57,10 @@ _TEXTS: Final = st.one_of(
     expressions.DAMAGED,
 )
 _OPEN: Final = ("*", "?")
-_TO_SPEAK: Final = Options(seconds_first=True)
+TO_SPEAK: Final = Options(seconds_first=True)
+"""The options under which an expression is read for its description."""
+RESULT: Final = "result"
+"""The name of the description in the conditions that violations owe."""
 
 
 def strategy() -> SearchStrategy[DescribeCase]:
@@ -66,12 +71,13 @@ def strategy() -> SearchStrategy[DescribeCase]:
 def check(case: DescribeCase, subject: Cron) -> None:
     """Check that only documented errors occur and that valid expressions are described in full."""
     text, wording = case
+    attempts.record(case)
     if subject.describe is None:
         return
     if "wording" not in subject.offers:
         _is_explained(text, subject)
         return
-    reading = read(text, subject.dialect, _TO_SPEAK)
+    reading = read(text, subject.dialect, TO_SPEAK)
     proper = reading.verdict == ACCEPT and (_zero_based(wording) or not _has_zero(text))
     try:
         words = subject.describe(text, wording)
@@ -80,6 +86,7 @@ def check(case: DescribeCase, subject: Cron) -> None:
             raise violation(
                 f"describe: refuses {crash_keys.kinds(_field_texts(text))}",
                 f"{text!r}, {wording}: {refused}",
+                owed=Answers(),
             ) from refused
         return
     except (IndexError, ValueError, KeyError, TypeError, AttributeError):
@@ -122,11 +129,19 @@ def _is_sound(words: str, text: str, wording: Wording) -> None:
             "describe: the description is empty",
             f"{text!r}, {wording}",
             key="describe: no words at all",
+            owed=Holds(f"{RESULT}.strip()", wording="a description"),
         )
     for flaw, sign in _FLAWS:
         spoken = wording.locale_code == "en_US" or flaw == _FLAWS[0][0]
-        if spoken and wording.part == "FULL" and sign.search(words):
-            raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words)
+        if spoken and wording.part == "FULL" and (found := sign.search(words)):
+            owed = _without(sign.pattern, found[0])
+            raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words, owed=owed)
+
+
+def _without(pattern: str, found: str) -> Holds:
+    """Return the outcome that is owed instead of a description in which a pattern has matched."""
+    condition = f"not re.search({pattern!r}, {RESULT})"
+    return Holds(condition, wording=f"a description without {found!r}")
 
 
 def _field_texts(text: str) -> dict[CronField, str]:
@@ -155,12 +170,19 @@ def _require_all_values(words: str, text: str, wording: Wording) -> None:
     for what, word in wanted:
         if word not in words:
             raise violation(
-                f"describe: {what} is not told", f"{text!r}, {wording}", expected=word, actual=words
+                f"describe: {what} is not told",
+                f"{text!r}, {wording}",
+                expected=word,
+                actual=words,
+                owed=Holds(f"{word!r} in {RESULT}.lower()", wording=f"a description with {word!r}"),
             )
     _joins(words, placed, text)
     for what, word in _strange(placed, wording):
         if re.search(rf"\b{word}\b", words):
-            raise violation(f"describe: {what} too much", f"{text!r}, {wording}", actual=words)
+            owed = _without(rf"(?i)\b{word}\b", word)
+            raise violation(
+                f"describe: {what} too much", f"{text!r}, {wording}", actual=words, owed=owed
+            )
 
 
 def _joins(words: str, placed: dict[CronField, str], text: str) -> None:

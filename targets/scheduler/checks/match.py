@@ -23,6 +23,9 @@ from fuzzfarm.targets.scheduler.interface import (
     Refused,
     supported_query,
 )
+from fuzzfarm.targets.toolkit import attempts
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Rejects, Returns
 
 _YEAR: Final = datetime.timedelta(days=366)
 _OTHERS: Final = ("cron_bug", "from_start", "hash_id", "max_years")
@@ -58,6 +61,7 @@ def check(question: Question, subject: Cron) -> None:
     if subject.matches is None:
         return
     question = supported_query(question, subject, _OTHERS)
+    attempts.record(question)
     reading = read(question.text, subject.dialect, question.options, question.start)
     near_end = not 60 < question.start.year < 9939
     try:
@@ -71,7 +75,7 @@ def check(question: Question, subject: Cron) -> None:
             return
         raise
     if reading.verdict == REFUSE:
-        raise violation(f"parse: accepts {reading.reasons[0]}", repr(question))
+        raise violation(f"parse: accepts {reading.reasons[0]}", repr(question), owed=Rejects())
     if reading.schedule is None:
         return
     if question.start.tzinfo is not None and _at_change(question.start):
@@ -88,7 +92,7 @@ def check(question: Question, subject: Cron) -> None:
         field = reading.schedule.misses(wall)
         seconds = " with seconds" if len(question.text.split()) > 5 else ""
         what = f"true though the {field} is not due" if answer else "false though it is due"
-        raise violation(f"match: {what}{seconds}", repr(question), expected=right, actual=answer)
+        raise _wrong(f"{what}{seconds}", question, right)
 
 
 def _follows_rule(question: Question, schedule: DueTimes, answer: bool) -> None:
@@ -102,9 +106,12 @@ def _follows_rule(question: Question, schedule: DueTimes, answer: bool) -> None:
         right = any(first == moment for first, _ in instants.put_off(schedule, moment, zone))
     if answer != right:
         text = "true though it is not due" if answer else "false though it is due"
-        raise violation(
-            f"match: {text} at a change of the clock", repr(question), expected=right, actual=answer
-        )
+        raise _wrong(f"{text} at a change of the clock", question, right)
+
+
+def _wrong(key: str, question: Question, right: bool) -> Violation:
+    owed = Returns((right,))
+    return violation(f"match: {key}", repr(question), expected=right, actual=not right, owed=owed)
 
 
 def _at_change(start: datetime.datetime) -> bool:

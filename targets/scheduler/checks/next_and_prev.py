@@ -37,7 +37,9 @@ from fuzzfarm.targets.scheduler.interface import (
     Refused,
     supported_query,
 )
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Violation, extended
+from fuzzfarm.targets.toolkit.owed import Rejects
 
 _SECOND: Final = datetime.timedelta(seconds=1)
 _MINUTE: Final = datetime.timedelta(minutes=1)
@@ -98,6 +100,7 @@ def check_prev(question: Question, subject: Cron) -> None:
 def _check(question: Question, subject: Cron, upwards: bool) -> None:
     """Check the subject's answer, and report a violation for the simplest query that shows it."""
     question = supported_query(question, subject)
+    attempts.record(question)
     try:
         _is_answered(question, subject, upwards)
     except Violation as broken:
@@ -178,7 +181,7 @@ def _is_answered(question: Question, subject: Cron, upwards: bool) -> None:
             return
         raise
     if reading.verdict == REFUSE:
-        raise violation(f"parse: accepts {reading.reasons[0]}", _show(question))
+        raise violation(f"parse: accepts {reading.reasons[0]}", _show(question), owed=Rejects())
     with contextlib.suppress(OtherData):
         follow(question, reading, results, subject.dialect, (verb, upwards))
 

@@ -16,7 +16,9 @@ from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, REFUSE
 from fuzzfarm.targets.scheduler.checks.wording import violation
 from fuzzfarm.targets.scheduler.inputs import expressions, queries
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused, offered
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.owed import Answers, Rejects
 
 ParseCase = tuple[str, Options]
 _ANY_START: Final = datetime.datetime(2020, 1, 1)
@@ -32,6 +34,7 @@ def check(case: ParseCase, subject: Cron) -> None:
     """Check that the subject agrees with the strict grammar and raises only documented errors."""
     text = case[0]
     options = offered(case[1], subject)
+    attempts.record((text, options))
     reading = read(text, subject.dialect, options)
     try:
         subject.parse(text, options)
@@ -41,7 +44,9 @@ def check(case: ParseCase, subject: Cron) -> None:
             raise refusal(question, subject, refused) from refused
         return
     if reading.verdict == REFUSE:
-        raise violation(f"parse: accepts {reading.reasons[0]}", f"{text!r} {options!r}")
+        raise violation(
+            f"parse: accepts {reading.reasons[0]}", f"{text!r} {options!r}", owed=Rejects()
+        )
     if subject.possible is not None and reading.schedule is not None:
         there = _is_possible(reading.schedule)
         if subject.possible(text, options) != there:
@@ -81,4 +86,4 @@ def refusal(question: Question, subject: Cron, refused: Refused) -> Violation:
     dialect."""
     text, options = question.text, question.options
     blame = crash_keys.refused(text, subject.dialect, options, accepting(subject, options))
-    return violation(f"parse: refuses {blame}", f"{question!r}: {refused}")
+    return violation(f"parse: refuses {blame}", f"{question!r}: {refused}", owed=Answers())

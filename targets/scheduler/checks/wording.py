@@ -83,7 +83,7 @@ _ANY_PHRASE: Final = re.compile("|".join(map(re.escape, sorted(_PHRASES, key=len
 def violation(key: str, detail: str, **values: Any) -> Violation:
     """Return a violation with this crash key and its readable message.
 
-    `values` may hold the `expected` and `actual` arguments of `Violation`.
+    `values` may hold the arguments `expected`, `actual` and `owed` of `Violation`.
 
     >>> print(violation("next: the hour is not asked for, of a rule last", "0 0 L * *"))
     next: the hour of the result does not match the expression, with the day rule last: 0 0 L * *

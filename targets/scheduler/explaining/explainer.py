@@ -1,4 +1,4 @@
-"""Assesses and explains the failures of the user's code. The cron libraries keep their reports."""
+"""Assesses and explains the failures of the user's code, and passes on those of the libraries."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.scheduler.checks import concurrent, expressions, rules
 from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Culprit, kind_of
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
-from fuzzfarm.targets.scheduler.explaining import writing
+from fuzzfarm.targets.scheduler.explaining import libraries, writing
 from fuzzfarm.targets.scheduler.explaining.observing import observe
 from fuzzfarm.targets.scheduler.explaining.reducing import (
     DUE_START_S,
@@ -37,11 +37,11 @@ from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 
 def assess(failed: FailedCase) -> Assessment | None:
-    """Return the assessment for the user's code."""
+    """Return the assessment of a failure."""
     parts = failed.subject
     violation = failed.violation
     if not isinstance(parts, OwnParts):
-        return None
+        return libraries.assess(failed)
     if violation is None:
         return Assessment()
     # A misread field shows at punctual and at late ticks alike, as does any bug without a policy.
@@ -57,7 +57,7 @@ def explain(failed: FailedCase) -> Explanation | None:
     log = failed.attempt
     error = failed.error
     if not isinstance(parts, OwnParts):
-        return None
+        return libraries.explain(failed)
     if isinstance(failed.facts, Race):
         return _explain_race(parts, failed.facts)
     function = Spelling(parts.code).function

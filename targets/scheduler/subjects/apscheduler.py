@@ -33,16 +33,27 @@ def subject() -> Cron:
     )
 
 
+def library_of(options: Options, release: tuple[int, ...]) -> str:
+    """Return the time zone library to use. Releases before 3.11 support only pytz."""
+    if release >= (3, 11) and options.zones != "pytz":
+        return "zoneinfo"
+    return "pytz" if zones.has("pytz") else "zoneinfo"
+
+
+def first_instant(question: Question) -> datetime.datetime:
+    """Return the first instant after the start, because a trigger includes the time it gets."""
+    start = question.start
+    if not zones.key_of(start):
+        start = start.replace(tzinfo=datetime.UTC)
+    return start.astimezone(datetime.UTC) + _MICROSECOND
+
+
 class _Adapter:
     """A wrapper that uses the time zone library that the installed release supports."""
 
     def __init__(self, trigger: Any) -> None:
         self.release = release_of("apscheduler")
         self.trigger = trigger
-
-    def library(self, options: Options) -> str:
-        """Return the time zone library to use. Releases before 3.11 support only pytz."""
-        return "zoneinfo" if self.release >= (3, 11) and options.zones != "pytz" else "pytz"
 
     def build(self, text: str, zone: Any) -> Any:
         """Build a trigger. Raise Refused for a ValueError, the only documented error."""
@@ -62,17 +73,10 @@ class _Adapter:
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
         """Return the matches after the start, asking at each fire time as a scheduler would."""
-        library = self.library(question.options)
-        if library == "pytz" and not zones.has("pytz"):
-            library = "zoneinfo"
         key = zones.key_of(question.start)
-        zone = zones.zone_in(library, key or "UTC")
+        zone = zones.zone_in(library_of(question.options, self.release), key or "UTC")
         trigger = self.build(question.text, zone)
-        now = question.start
-        if not key:
-            now = now.replace(tzinfo=datetime.UTC)
-        utc = now.astimezone(datetime.UTC) + _MICROSECOND
-        last, now = None, utc.astimezone(zone)
+        last, now = None, first_instant(question).astimezone(zone)
         found: list[datetime.datetime] = []
         while len(found) < question.count:
             last = trigger.get_next_fire_time(last, now)

@@ -34,15 +34,20 @@ def subject() -> Cron:
     )
 
 
+def errors() -> tuple[type[Exception], ...]:
+    """Return the documented errors of the installed release."""
+    from cron_descriptor import Exception as classes
+
+    return tuple(getattr(classes, name) for name in _ERRORS if hasattr(classes, name))
+
+
 class _Adapter:
     """A wrapper that uses the options and errors that the installed release has."""
 
     def __init__(self, package: Any) -> None:
         self.release = release_of("cron-descriptor")
         self.package = package
-        from cron_descriptor import Exception as errors
-
-        self.refusals = tuple(getattr(errors, name) for name in _ERRORS if hasattr(errors, name))
+        self.refusals = errors()
         self.validate: Callable[[str], object] = lambda _text: None
         with contextlib.suppress(ImportError):  # old releases have no validator
             module = importlib.import_module("cron_descriptor.ExpressionValidator")

@@ -24,7 +24,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UTC: Final = datetime.UTC
 _ELSEWHERE: Final = datetime.timedelta(days=1000)
-_NAMED: Final = {
+NAMED: Final = {
     "day_or": "day_or",
     "second_at_beginning": "seconds_first",
     "implement_cron_bug": "cron_bug",
@@ -48,7 +48,7 @@ def subject() -> Cron:
         preceding=adapter.preceding,
         matches=adapter.matches if hasattr(croniter.croniter, "match") else None,
         possible=adapter.possible if adapter.strict else None,
-        offers=frozenset(_NAMED[name] for name in adapter.parameters & _NAMED.keys()),
+        offers=frozenset(NAMED[name] for name in adapter.parameters & NAMED.keys()),
         modules=("croniter",),
         release=adapter.release,
         package=croniter,

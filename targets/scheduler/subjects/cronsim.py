@@ -48,6 +48,17 @@ def dialect(release: tuple[int, ...]) -> Dialect:
     )
 
 
+def library_of(release: tuple[int, ...]) -> str:
+    """Return the time zone library that a release supports."""
+    return "pytz" if release < (2,) else "zoneinfo"
+
+
+def error_of(package: Any) -> type[Exception]:
+    """Return the documented error class, which old releases do not export from the package."""
+    found: type[Exception] = getattr(package, "CronSimError", None) or package.cronsim.CronSimError
+    return found
+
+
 class _Adapter:
     """A wrapper that uses the features that the installed release has."""
 
@@ -55,7 +66,7 @@ class _Adapter:
         self.release = release_of("cronsim")
         self.make = package.CronSim
         self.turns = "reverse" in parameters_of(self.make.__init__)
-        self.error = getattr(package, "CronSimError", None) or package.cronsim.CronSimError
+        self.error = error_of(package)
 
     def parse(self, text: str, _options: Options) -> object:
         """Parse an expression by calling the constructor."""
@@ -73,8 +84,8 @@ class _Adapter:
 
     def walk(self, question: Question, reverse: bool) -> tuple[datetime.datetime, ...]:
         """Return the matches for a query. The iterator stops after 50 years without a match."""
-        library = "pytz" if self.release < (2,) else "zoneinfo"
-        made = self.build(question.text, zones.moved(question.start, library), reverse)
+        start = zones.moved(question.start, library_of(self.release))
+        made = self.build(question.text, start, reverse)
         return tuple(itertools.islice(made, question.count))
 
     def following(self, question: Question) -> tuple[datetime.datetime, ...]:
