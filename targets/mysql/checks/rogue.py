@@ -24,7 +24,8 @@ from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-PASSWORD: Final = "Correct-Horse-77"
+PASSWORD: Final = "<made-up-secret>"
+"""The client's password. It has the form of a placeholder, so that findings do not mask it."""
 SECRET: Final = b"canary: a file of the client's own"
 QUESTIONS: Final = 3
 

@@ -15,6 +15,7 @@ from fuzzfarm.targets.mysql.inputs import dialog
 from fuzzfarm.targets.mysql.subjects.pymysql import pymysql as pymysql_subject
 from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse as sqlparse_subject
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.tests import findings, library_sessions
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.explanations import InputClass
@@ -155,6 +156,7 @@ def test_the_test_of_pymysql_fails_until_the_bug_is_gone(plant, check, data, rul
     assert (found.rule, found.needs) == (rule, needs)
     assert len(source.splitlines()) <= MOST_LINES
     library_sessions.require_short_start(found)
+    assert published(source, is_raw=True) == source  # a test with a secret would be dropped
     assert findings.passes(source, request)
 
 
