@@ -158,13 +158,15 @@ class _Writer:
         return self._of_accident(search, case)
 
     def _explanation(self, owed: Owed | None = None, script: Script | None = None) -> Explanation:
-        needs: tuple[str, ...] = ()
-        if isinstance(self.error, Violation):
-            # The summary names all that a wrong answer needs, after the name of the check.
-            needs = (self.error.summary.partition(": ")[2],)
-        expected = owed.words if owed else ""
-        function = self.library.function
-        return Explanation(function=function, expected=expected, needs=needs, script=script)
+        # The summary of a wrong answer names the direction of the search, and all that it needs.
+        summary = self.error.summary if isinstance(self.error, Violation) else ""
+        return Explanation(
+            function=self.library.function,
+            summary=summary,
+            expected=owed.words if owed else "",
+            needs=(summary,) if summary else (),
+            script=script,
+        )
 
     def _of_call(
         self, call: str | None, text: str, options: Options, statements: Sequence[str] = ()
