@@ -153,7 +153,9 @@ def test_the_time_limit_ends_a_build(
         return began_s + (0, 0, limit_s - 1, 2 * limit_s)[len(build_limits_s)]
 
     monkeypatch.setattr(search_space.checkouts, "prepare", build)
-    monkeypatch.setattr(search_space, "time", types.SimpleNamespace(monotonic=clock))
+    monkeypatch.setattr(
+        search_space, "time", types.SimpleNamespace(monotonic=clock, time=time.time)
+    )
     began_s = time.monotonic()
     arguments = ["--git", str(checkout), "--good", commits[0], "--seconds", str(limit_s)]
     code, out, _ = ran(capsys, crash.id, *arguments)
