@@ -252,7 +252,8 @@ def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
     replace(farm.project / "keel.c", "// further calls", hidden)
     (tmp_path / "seeds").mkdir()
     (tmp_path / "seeds/birds").write_text(seed)
-    options = ("--seeds", str(tmp_path / "seeds"), "--executions", "3000", "--seed", "1")
+    # The seed is one of about 50 parents, and half of all runs of 3,000 executions miss the bug.
+    options = ("--seeds", str(tmp_path / "seeds"), "--executions", "30000", "--seed", "1")
     done = farm.fuzz("run", "sql:total", *options, *ONE_JOB)
     assert (done.code, "zebrafinches" in done.stdout) == (1, True), done.stdout
 
