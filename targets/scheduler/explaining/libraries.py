@@ -8,7 +8,8 @@ from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.kit import reduction, writing
 from fuzzfarm.targets.scheduler.checks import describe, match, next_and_prev, parse
-from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, read
+from fuzzfarm.targets.scheduler.checks.cron import instants
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.explaining import right_times
 from fuzzfarm.targets.scheduler.explaining.library_calls import (
     LIBRARIES,
@@ -26,6 +27,7 @@ from fuzzfarm.targets.toolkit.scripts import Script
 
 Case = Question | parse.ParseCase | describe.DescribeCase
 Settings = TypeVar("Settings", Options, Wording)
+_MOST_NAMED: Final = 2
 _CHECKS: Final[Mapping[str, Callable[[Any, Cron], None]]] = {
     "parse": parse.check,
     "next": next_and_prev.check_next,
@@ -41,7 +43,19 @@ def assess(failed: FailedCase) -> Assessment | None:
         return None
     if isinstance(failed.owed, Rejects):
         return Assessment(InputClass.MALFORMED)
+    case = failed.attempt
+    if isinstance(case, Question | tuple) and _verdict(case, failed.subject) == REFUSE:
+        return Assessment(InputClass.MALFORMED)
     return Assessment()
+
+
+def _verdict(case: Case, subject: Cron) -> str:
+    """Return the strict grammar's verdict on the expression of a case."""
+    if isinstance(case, Question):
+        return read(case.text, subject.dialect, case.options).verdict
+    text, settings = case
+    options = settings if isinstance(settings, Options) else describe.TO_SPEAK
+    return read(text, subject.dialect, options).verdict
 
 
 def explain(failed: FailedCase) -> Explanation | None:
@@ -102,7 +116,9 @@ def _simpler_questions(question: Question) -> Iterator[Question]:
         start.replace(second=0),
         start.replace(minute=0),
     ):
-        yield dataclasses.replace(question, start=plainer)
+        # A start that the clock skips would make the example doubtful.
+        if instants.instants_of(plainer.replace(tzinfo=None), plainer.tzinfo):
+            yield dataclasses.replace(question, start=plainer)
     for text in _plainer_expressions(question.text):
         yield dataclasses.replace(question, text=text)
 
@@ -138,14 +154,14 @@ class _Writer:
         if not isinstance(case, Question):
             text, settings = case
             if isinstance(settings, Options):
-                return self._of_call(self.library.parse(text, settings), text, settings)
+                return self._of_call(self.library.parse(text, settings), case)
             statements, call = self.library.describe(text, settings) or ((), None)
-            return self._of_call(call, text, describe.TO_SPEAK, statements)
+            return self._of_call(call, case, statements)
         if check == "match":
-            return self._of_call(self.library.match(case), case.text, case.options)
+            return self._of_call(self.library.match(case), case)
         upwards = check == "next"
         parsing = self.library.parse(case.text, case.options)
-        of_parsing = self._of_call(parsing, case.text, case.options)
+        of_parsing = self._of_call(parsing, case)
         search = self.library.search(case, upwards)
         if isinstance(self.error, Violation):
             if self.error.owed is not None:
@@ -168,13 +184,11 @@ class _Writer:
             script=script,
         )
 
-    def _of_call(
-        self, call: str | None, text: str, options: Options, statements: Sequence[str] = ()
-    ) -> Explanation:
+    def _of_call(self, call: str | None, case: Case, statements: Sequence[str] = ()) -> Explanation:
         if isinstance(self.error, Violation):
             owed = self.error.owed
         else:
-            is_valid = read(text, self.subject.dialect, options).verdict == ACCEPT
+            is_valid = _verdict(case, self.subject) == ACCEPT
             owed = Answers(self.error, may_reject=not is_valid)
         if owed is None or call is None:
             return self._explanation()
@@ -200,6 +214,9 @@ class _Writer:
             times = [time.replace(tzinfo=search.naive_zone) for time in times]
         # Two times of one zone compare equal if only their offsets differ, unlike their texts.
         owed = Returns(tuple(map(str, times)))
+        if len(times) > _MOST_NAMED:
+            wording = f"'{times[0]}', or another time that the clock change allows"
+            owed = dataclasses.replace(owed, wording=wording)
         earlier, last = search.calls(question.count)
         setting = self.library.setting().extended(statements=earlier)
         return self._explanation(owed, writing.script(setting, f"str({last})", owed))

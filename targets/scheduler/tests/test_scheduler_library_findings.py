@@ -28,6 +28,10 @@ def raising(_call):
     return lambda *_arguments, **_keywords: 1 // 0
 
 
+def naive_only(call):
+    return lambda self, text, start: 1 // 0 if start.tzinfo else call(self, text, start)
+
+
 def negated(call):
     return staticmethod(lambda *arguments, **keywords: not call(*arguments, **keywords))
 
@@ -115,3 +119,19 @@ def test_each_time_that_the_check_accepts_in_a_gap_is_expected(monkeypatch):
     for right in ("2024-03-31 03:00:00+02:00", "2024-03-31 03:30:00+02:00"):
         assert right in found.test.body
     assert "2024-03-31 02:30" not in found.test.body
+
+
+@pytest.mark.parametrize(("text", "input_class"), [(BUSY, "valid"), ("61 * * * *", "malformed")])
+def test_an_accident_has_the_class_of_its_expression(monkeypatch, text, input_class):
+    pytest.importorskip("cronsim")
+    inject(monkeypatch, "cronsim.CronSim.__init__", raising)
+    assert found_in("cronsim", "parse", (text, Options())).input_class == input_class
+
+
+def test_a_reduced_start_exists_in_its_zone(monkeypatch):
+    pytest.importorskip("cronsim")
+    inject(monkeypatch, "cronsim.CronSim.__init__", naive_only)
+    zone = zoneinfo.ZoneInfo("America/St_Johns")  # its clock went from 00:01 to 01:01
+    start = datetime.datetime(2010, 3, 14, 1, 30, tzinfo=zone)
+    found = found_in("cronsim", "next", Question("* * * * *", start))
+    assert "2010, 3, 14, 1, 30, tzinfo" in found.test.body
