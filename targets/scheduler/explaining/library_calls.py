@@ -75,7 +75,7 @@ class Library(abc.ABC):
         return None
 
     def match(self, _question: Question, /) -> str | None:
-        """Return the call that tells whether the start is due."""
+        """Return the call that checks whether the start is due."""
         return None
 
     def describe(self, _text: str, _wording: Wording, /) -> tuple[list[str], str] | None:
