@@ -169,6 +169,7 @@ def _require_all_values(words: str, text: str, wording: Wording) -> None:
     ]
     for what, word in wanted:
         if word not in words:
+            # This text is a crash key, which `wording.py` turns into the message.
             raise violation(
                 f"describe: {what} is not told",
                 f"{text!r}, {wording}",

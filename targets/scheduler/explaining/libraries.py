@@ -98,9 +98,8 @@ def _shorter_searches(question: Question, failed: FailedCase) -> Iterator[Questi
         yield dataclasses.replace(question, count=count)
     if question.count == 1 or failed.violation is None or failed.owed is not None:
         return
-    results = right_times.results_of(question, failed.subject, failed.check == "next")
-    if len(results) >= question.count - 1:
-        start = results[question.count - 2]
+    if earlier := right_times.earlier_results(question, failed.subject, failed.check == "next"):
+        start = earlier[-1]
         if question.start.tzinfo is not None:
             start = start.astimezone(question.start.tzinfo)
         yield dataclasses.replace(question, start=start, count=1)

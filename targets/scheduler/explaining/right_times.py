@@ -14,6 +14,7 @@ from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.next_and_prev import follow
 from fuzzfarm.targets.scheduler.interface import Cron, Question
 from fuzzfarm.targets.toolkit import same_failure
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _MOST_WALLS: Final = 200
 """The matches that are tried from one time, enough for each minute of a long clock change."""
@@ -22,19 +23,22 @@ _FIRST: Final = datetime.datetime(2, 1, 1)
 _LAST: Final = datetime.datetime(9998, 12, 31)
 
 
-def results_of(question: Question, subject: Cron, upwards: bool) -> tuple[Moment, ...]:
-    """Return the subject's answer to a question."""
+def earlier_results(question: Question, subject: Cron, upwards: bool) -> tuple[Moment, ...] | None:
+    """Return the results before the last one, or None if the search itself breaks a rule."""
     walk = subject.following if upwards else subject.preceding
     assert walk is not None, "the check has used it"
-    return walk(question)
+    try:
+        return walk(question)[: question.count - 1]
+    except Violation:
+        return None
 
 
 def last_results(question: Question, subject: Cron, upwards: bool) -> list[Moment]:
     """Return each right last result, given the earlier ones. A clock change may allow several."""
     reading = read(question.text, subject.dialect, question.options, question.start)
-    if reading.schedule is None:
+    earlier = earlier_results(question, subject, upwards)
+    if reading.schedule is None or earlier is None:
         return []
-    earlier = results_of(question, subject, upwards)[: question.count - 1]
     previous = (question.start, *earlier)[-1].replace(tzinfo=None, fold=0)
     if not _FIRST < previous < _LAST:
         return []

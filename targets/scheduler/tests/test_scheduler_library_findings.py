@@ -135,3 +135,11 @@ def test_a_reduced_start_exists_in_its_zone(monkeypatch):
     start = datetime.datetime(2010, 3, 14, 1, 30, tzinfo=zone)
     found = found_in("cronsim", "next", Question("* * * * *", start))
     assert "2010, 3, 14, 1, 30, tzinfo" in found.test.body
+
+
+def test_a_violation_within_a_search_is_explained_without_calls(monkeypatch):
+    pytest.importorskip("croniter")
+    inject(monkeypatch, "croniter.croniter.get_current", lambda _call: lambda *_arguments: None)
+    found = found_in("croniter", "next", Question(BUSY, NOON, 3, Options(route="turn")))
+    assert found.summary.startswith("next: get_current differs")
+    assert found.test is None
