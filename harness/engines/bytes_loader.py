@@ -10,7 +10,7 @@ from typing import cast
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import awaiting, claims, mutator_errors
+from fuzzfarm.targets.toolkit import awaiting, claims, mutator_errors, scenario
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
@@ -26,6 +26,8 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     run = load(reference, request.where)
     _must_take_two(run, where)
     run = awaiting.checking(run, where)
+    if isinstance(loaded.check, Suite):
+        run = scenario.selecting(run)
     if prepare := getattr(loaded.check, "prepare", None):
         load(prepare)(loaded.adapter)
     if reference == _FUNCTION_CHECK and not request.instrumented:

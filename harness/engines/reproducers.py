@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import front_ends, input_sequences, notes
+from fuzzfarm.targets.toolkit.scripts import SERVER_PROMPT
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -44,13 +45,15 @@ class Role(enum.StrEnum):
     SHELL = "shell"
     SOURCE = "source"
     """A statement or a comment in the language of the user's program."""
+    COMMAND = "command"
+    """A command to a server, whose name is the label."""
     OUTCOME = "outcome"
     """The value or the exception that a statement of a session gives."""
 
     @property
     def is_runnable(self) -> bool:
         """Whether the user can run the line, which is therefore shown whole or not at all."""
-        return self in (Role.PYTHON, Role.SHELL, Role.SOURCE)
+        return self in (Role.PYTHON, Role.SHELL, Role.SOURCE, Role.COMMAND)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -64,6 +67,8 @@ class Line:
     def __str__(self) -> str:
         if self.role in (Role.OUTCOME, Role.SOURCE):
             return self.text
+        if self.role == Role.COMMAND:
+            return f"{self.label}{SERVER_PROMPT}{self.text}"
         if self.label in (PROMPT, CONTINUED):
             return f"{self.label} {self.text}".rstrip()
         if not self.label:

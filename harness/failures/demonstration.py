@@ -15,6 +15,8 @@ UNASSESSED: Final = 2 * len(Severity) * len(InputClass)
 """The weakness of a failure without a demonstration, which is above that of any other."""
 TEST_REVISION: Final = 2
 """The revision of the rules for writing tests. Those of revision 1 accept accidental exceptions."""
+COMMANDS: Final = "commands"
+"""The `language` of a conversation with a server."""
 
 
 class RegressionTest(NamedTuple):
@@ -47,7 +49,7 @@ class Demonstration:
     session: tuple[Step, ...] = ()
     """The statements to paste, beginning with the imports, each with its outcome."""
     language: str = ""
-    """The language of a program's session, whose outcomes are comments. It is empty for Python."""
+    """The language of a program's session, or `COMMANDS`. It is empty for Python."""
     is_rejection: bool = False
     """Whether the last statement raises an exception, so that a caller notices the failure."""
     line: SourceLine | None = None

@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure
 
 HEADINGS: Final = ("Failing test case:", "Falsifying example:", "Trying example:", "Test case:")
 _BLOB: Final = re.compile(r"(?m)^.*@reproduce_failure\(.*\n?")
+_DRAW: Final = re.compile(r"(?m)^( *)Draw \d+(?: \((.*?)\))?: ")
 _TRACEBACK: Final = "Traceback (most recent call last):"
 
 
@@ -24,6 +25,21 @@ def case_in(failure: Failure, test: str) -> CaseReport:
         arguments=tuple(re.sub(r"\n\s*", " ", argument) for argument in case.arguments),
         steps=tuple(line for step in case.steps for line in step.split("\n")),
     )
+
+
+def without_draw_numbers(failure: Failure) -> Failure:
+    """Show each value of `st.data()` below its step, without the number that Hypothesis gives it.
+
+    Those numbers only help the author of the test, and a built-in check is not the user's.
+    """
+
+    def plain(text: str) -> str:
+        return _DRAW.sub(lambda draw: f"{draw[1]}  {draw[2] or 'with'} ", text)
+
+    case = failure.case
+    if case is not None:
+        case = dataclasses.replace(case, steps=tuple(map(plain, case.steps)))
+    return dataclasses.replace(failure, text=plain(failure.text), case=case)
 
 
 def divided(failure: Failure, test: str = "") -> tuple[list[str], str]:

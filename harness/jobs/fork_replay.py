@@ -18,6 +18,7 @@ from fuzzfarm.harness.failures.extension_reports import failure_in
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.meaning import meaning_of
+from fuzzfarm.harness.failures.printed_cases import without_draw_numbers
 from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Replayer, ReplayOutcome
@@ -41,7 +42,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import own_time, running
 from fuzzfarm.targets.support.secrets.masking import mask
-from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
+from fuzzfarm.targets.toolkit import front_ends, input_sequences, large_growth, notes
 
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
 
@@ -322,6 +323,9 @@ class ForkReplayer(Replayer):
         failure = dataclasses.replace(failure, demonstration=self._demonstration(outcome))
         if preface := self._program() or self._notes():
             failure = dataclasses.replace(failure, text=f"{preface}\n\n{failure.text}")
+        found = self._job.selected.found
+        if found.built_in and not front_ends.named(found.name).collects_tests:
+            failure = without_draw_numbers(failure)
         return dataclasses.replace(outcome, failure=failure)
 
     def _demonstration(self, outcome: ReplayOutcome) -> Demonstration | None:

@@ -203,7 +203,7 @@ class Console:
             for line in preparation(record):
                 self._line(line)
             return
-        record.tests = together(record.tests)
+        record.tests = together(job_lines.named_tests(record))
         remarks = [*filter(None, (self._idle(run), self._nodes.summary() if self._nodes else ""))]
         layout = self._layout._replace(terminal=fitting.columns())
         for line in summary(record, run, layout, remarks):

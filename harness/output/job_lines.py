@@ -225,9 +225,23 @@ def _checks(record: RunRecord) -> dict[str, list[str]]:
     return checks
 
 
+def named_tests(record: RunRecord) -> Iterator[SuiteTestFinished]:
+    """Yield the results of all suites. If several have run, each scenario follows its job."""
+    checks = {job.partition("#")[0] for job in record.suites}
+    for job, tests in record.suites.items():
+        if len(checks) == 1 or _collects_tests(record, job):
+            yield from tests
+        else:
+            check = job.partition("#")[0]
+            yield from (test._replace(test=f"{check} {test.test}") for test in tests)
+
+
+def _collects_tests(record: RunRecord, job: str) -> bool:
+    return front_ends.of(record.full_names.get(job.partition("#")[0], job)).collects_tests
+
+
 def _is_scenarios(record: RunRecord, job: str) -> bool:
-    front_end = front_ends.of(record.full_names.get(job.partition("#")[0], job))
-    if job not in record.suites or front_end.collects_tests:
+    if job not in record.suites or _collects_tests(record, job):
         return False
     end = record.finished[job]
     is_searching = end.edges or end.plateau_s or record.has_lost_guidance

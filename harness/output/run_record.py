@@ -48,8 +48,8 @@ class RunRecord:
     references: set[str] = dataclasses.field(default_factory=set)
     """The jobs whose subject is a built-in reference implementation."""
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
-    suites: set[str] = dataclasses.field(default_factory=set)
-    """The jobs that have reported `tests`."""
+    suites: dict[str, list[SuiteTestFinished]] = dataclasses.field(default_factory=dict)
+    """The `tests` that each job has reported."""
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
@@ -99,7 +99,7 @@ class RunRecord:
                 self.refused[job] = message
             case SuiteTestFinished() as test:
                 self.tests.append(test)
-                self.suites.add(job)
+                self.suites.setdefault(job, []).append(test)
             case ContractChecked() as contract:
                 self.contracts.append(contract)
             case Accounted(items=items):

@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.failures.demonstration import Demonstration
+from fuzzfarm.harness.failures.demonstration import COMMANDS, Demonstration
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.rules import Rule
@@ -41,10 +41,14 @@ def assessed(explainer: Explainer, failed: FailedCase) -> Demonstration | None:
 def in_words(
     assessment: Demonstration, explanation: Explanation, failed: FailedCase
 ) -> Demonstration:
-    """Return an assessed failure with all of its explanation but the calls."""
+    """Return an assessed failure with all of its explanation but the script."""
     summary = explanation.summary
     if not summary and failed.violation is not None:
         summary = _CHECK_NAME.sub("", failed.violation.summary)
+    if explanation.conversation:
+        assessment = dataclasses.replace(
+            assessment, session=explanation.conversation, language=COMMANDS
+        )
     return dataclasses.replace(
         assessment,
         function=explanation.function,

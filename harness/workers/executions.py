@@ -79,7 +79,7 @@ class Executions:
         except FarmError:
             raise
         except BaseException as error:  # every exception from the check is a finding
-            return self._keep(error, data)
+            return self.keep(error, data)
 
     def report(self) -> None:
         """Send the statistics of this process to the supervisor."""
@@ -116,7 +116,7 @@ class Executions:
     def _execute(self, data: bytes) -> object:
         return self._loaded.run(data, self._loaded.adapter)
 
-    def _keep(self, error: BaseException, data: bytes) -> tuple[str | None, str]:
+    def keep(self, error: BaseException, data: bytes) -> tuple[str | None, str]:
         """Report a failure, and return what `run` returns for it."""
         try:
             if self._recorder.is_blocked(error):

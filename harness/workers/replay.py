@@ -276,6 +276,9 @@ def _reports(
         return
     from fuzzfarm.harness.workers.demonstrating import stages  # most targets do without it
 
+    failed = dataclasses.replace(
+        failed, crash_of=lambda error: fingerprint(servers.failure_of(error), loaded.own)
+    )
     for demonstration in stages.of(loaded, spec, failed, explains=explains):
         demonstrated = dataclasses.replace(failure, demonstration=demonstration)
         yield Replayed(to_record(demonstrated), identity)

@@ -127,8 +127,9 @@ class Bug:
     @property
     def is_exportable(self) -> bool:
         """Whether `triage export` can write a stand-alone test for this kind of input."""
-        if self.finding.reproducer.is_session:
-            return all(line.role is not Role.SOURCE for line in self.finding.reproducer.lines)
+        roles = {line.role for line in self.finding.reproducer.lines}
+        if self.finding.reproducer.is_session and Role.COMMAND not in roles:
+            return Role.SOURCE not in roles
         return self.check is not None and not engine_of(self.check).not_exportable
 
     @property

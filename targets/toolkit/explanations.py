@@ -16,7 +16,8 @@ from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.rules import Rule
-from fuzzfarm.targets.toolkit.scripts import Script
+from fuzzfarm.targets.toolkit.same_failure import is_same
+from fuzzfarm.targets.toolkit.scripts import Script, Step
 
 
 class InputClass(enum.StrEnum):
@@ -41,6 +42,14 @@ class FailedCase:
     """The last calls into the user's code. Only a replay has them."""
     attempt: object = None
     """The last argument of `attempts.record`. Only a replay has it."""
+    crash_of: Callable[[BaseException], str] | None = None
+    """A function that returns the fingerprint of an error. Only a replay has it."""
+
+    def is_repeated_by(self, error: BaseException) -> bool:
+        """Return whether another error is the same crash. For a server, its log decides that."""
+        if self.crash_of is None:
+            return is_same(error, self.error)
+        return self.crash_of(error) == self.crash_of(self.error)
 
     @property
     def violation(self) -> Violation | None:
@@ -74,7 +83,7 @@ class Explanation:
     """A failure as a colleague would describe it."""
 
     function: str
-    """The dotted name of the function or class that the calls go to."""
+    """The dotted name of the function or class that the calls go to, or the name of a server."""
     summary: str = ""
     """The wrong behaviour in a few words, if the violation's own summary does not suit a title."""
     expected: str = ""
@@ -87,6 +96,8 @@ class Explanation:
     """
     script: Script | None = None
     """The calls and the test, unless they have no short form."""
+    conversation: tuple[Step, ...] = ()
+    """The commands to a server with its replies, in place of a script. See `kit.conversations`."""
     alternative: Explanation | None = None
     """The explanation to use if the test of this one does not fail."""
     replay: Callable[[], object] | None = None

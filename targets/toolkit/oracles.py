@@ -36,6 +36,8 @@ class Violation(AssertionError):
 
     former_key = ""
     """The key under which an earlier release filed this failure. Its ID stays an alias."""
+    is_separable = True
+    """Whether a scenario can go on after this failure. See `scenario.separately`."""
     rule = ""
     needs: tuple[str, ...] = ()
     broken: object = None

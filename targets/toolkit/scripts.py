@@ -22,6 +22,8 @@ ALIAS: Final = "fuzzed_"
 """The prefix that keeps the name of the code under test apart from the other names of a script."""
 UNLESS_REJECTED: Final = "unless_rejected()"
 """The context manager that a test defines to accept deliberate exceptions."""
+SERVER_PROMPT: Final = "> "
+"""The end of the server's name in a step of a conversation, as in `mine> GET a`."""
 _IMPORTED_AS: Final = re.compile(rf" as {ALIAS}(\w+)")
 _SEEN_BY_PYTEST: Final = ("test", "Test", "pytest", "setup", "teardown", "tmp_path", "monkeypatch")
 

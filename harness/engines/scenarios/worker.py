@@ -10,7 +10,7 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.messages import Evidence, Test
-from fuzzfarm.targets.toolkit import machine_load, remarks
+from fuzzfarm.targets.toolkit import machine_load, remarks, scenario
 from fuzzfarm.targets.toolkit.kinds import Suite
 from fuzzfarm.targets.toolkit.references import load
 
@@ -58,20 +58,29 @@ class ScenarioWorker:
         self._account((name,), "the scenario was cut off before its end")
         began_s = time.monotonic()
         try:
-            result, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+            result, failures = self._judge(f"{name} {self._scale:g}".encode())
             idle = str(result).startswith(NO_VERDICT)
         except machine_load.MachineBusyError as error:
             remarks.untested(machine_load.REASON)
             result = error
-            failure = ""
+            failures = ()
             idle = True
         active_s = round(time.monotonic() - began_s, 3)
-        failures = (failure,) if failure else ()
         self._account((name,), str(result) if idle else "it ran to its end", is_tested=not idle)
         self._channel.send(
             Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle)
         )
         self._executions.report()
+
+    def _judge(self, data: bytes) -> tuple[object, tuple[str, ...]]:
+        """Return the result of a scenario, and the fingerprints of all its failures."""
+        with scenario.collecting(data) as separate:
+            result, last = self._executions.run(data)
+        if str(result).startswith(NO_VERDICT):  # whatever disturbed it may have caused them
+            return result, ()
+        failures = [self._executions.keep(error, own)[1] for own, error in separate.items()]
+        failures = [*filter(None, dict.fromkeys((*failures, last)))]
+        return (None if failures else result), tuple(failures)
 
 
 DRIVE = lifecycle.Drive(ScenarioWorker)

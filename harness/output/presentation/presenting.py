@@ -23,6 +23,7 @@ from fuzzfarm.harness.engines.reproducers import (
 )
 from fuzzfarm.harness.events.finding import Certainty, Finding, Location
 from fuzzfarm.harness.failures import unnamed
+from fuzzfarm.harness.failures.demonstration import COMMANDS
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.fingerprint_line import printable
@@ -36,7 +37,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences
-from fuzzfarm.targets.toolkit.scripts import Step
+from fuzzfarm.targets.toolkit.scripts import SERVER_PROMPT, Step
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 _EVENTS: Final = {
@@ -104,7 +105,9 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
     failure = failing.failure
     demonstration = failure.demonstration
-    if demonstration and demonstration.session and demonstration.language:
+    if demonstration and demonstration.session and demonstration.language == COMMANDS:
+        reproducer = _masked(conversation_reproducer(demonstration.session))
+    elif demonstration and demonstration.session and demonstration.language:
         reproducer = _masked(program_reproducer(demonstration.session))
     elif demonstration and demonstration.session:
         local = [] if root else _finding_the_farm(demonstration.session)
@@ -174,7 +177,9 @@ def _headline(failure: Failure) -> str:
         return ""
     if not (demonstration.needs or demonstration.summary):
         return ""
-    name = ".".join(demonstration.function.split(".")[-2:])
+    name = demonstration.function
+    if demonstration.language != COMMANDS:
+        name = ".".join(name.split(".")[-2:])
     _, _, error_class = failure.type.rpartition(".")
     return f"{name}{demonstration.given}: {demonstration.summary or error_class}"
 
@@ -303,6 +308,20 @@ def program_reproducer(session: Sequence[Step]) -> Reproducer:
     lines = tuple(Line("", text, Role.SOURCE) for step in session for text in step if text)
     short = Line("last call", " ".join(filter(None, session[-1])), Role.STEP)
     return Reproducer(lines, short, is_encoded=True, is_session=True)
+
+
+def conversation_reproducer(session: Sequence[Step]) -> Reproducer:
+    """Return the reproducer of commands to a server. Its short form is the last of them."""
+    lines = []
+    short = Line("steps", session[-1].outcome, Role.STEP)
+    for code, outcome in session:
+        if code:
+            server, _, command = code.partition(SERVER_PROMPT)
+            lines.append(Line(server, command, Role.COMMAND))
+            short = Line("last command", f"{code} gives {outcome}" if outcome else code, Role.STEP)
+        if outcome:
+            lines.append(Line("", outcome, Role.OUTCOME))
+    return Reproducer(tuple(lines), short, is_encoded=True, is_session=True)
 
 
 def _lines(session: Sequence[Step]) -> Iterator[Line]:

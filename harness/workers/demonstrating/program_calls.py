@@ -84,6 +84,8 @@ class _Writer:
         if explanation is None:
             return assessment
         found = in_words(assessment, explanation, failed)
+        if explanation.conversation:
+            return found
         script = explanation.script
         if explanation.replay is not None:
             with outcomes.recording() as made:

@@ -30,6 +30,8 @@ class ServerFailure(Violation):
     code is unknown.
     """
 
+    is_separable = False
+
     def __init__(
         self, oracle: str, code: int | None, output: str, *, key: str | None = None
     ) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pathlib
+import re
 import subprocess
 import sys
 from xml.etree import ElementTree
@@ -147,3 +148,60 @@ def test_an_unknown_scale_is_reported(farm: Farm, scale: str) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", scale)
     assert done.code == 2
     assert "give a number above 0 and at most 100" in done.line
+
+
+ASSERTIONS = '''"""A scenario with independent assertions, on two subjects."""
+
+import pathlib
+
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+TARGET = Target(
+    subjects={
+        "good": Subject("examples.scenes:good", "correct"),
+        "bad": Subject("examples.scenes:bad", "wrong"),
+    },
+    checks={"play": Suite("examples.scenes:play", ("calm",), "three assertions")},
+)
+
+
+def good():
+    return []
+
+
+def bad():
+    return pathlib.Path("bugs").read_text().split()
+
+
+def play(data, bugs):
+    scenario.read(data, ["calm"])
+    for name in ("routing", "closing"):
+        with scenario.separately():
+            if name in bugs:
+                raise Violation(f"{name} is wrong")
+    if "end" in bugs:
+        raise Violation("the end is wrong")
+    return "all is well"
+'''
+
+
+@pytest.mark.integration
+@pytest.mark.core
+def test_each_separate_assertion_is_a_crash_that_replays_by_itself(farm: Farm) -> None:
+    (farm.project / "examples/scenes/__init__.py").write_text(ASSERTIONS)
+    (farm.project / "bugs").write_text("routing closing end")
+
+    done = farm.fuzz("run", "scenes:play@good", "scenes:play@bad", "--jobs", "1")
+
+    assert done.code == 1, done.stdout + done.stderr
+    assert re.search(r"scenes:play@good calm: 1 execution .* s; all is well\n", done.stdout)
+    assert re.search(r"scenes:play@bad calm: 1 execution .* s, 3 distinct failures\n", done.stdout)
+    assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
+    crashes = {event["title"].split()[0]: event["crash"] for event in farm.said("CrashFound")}
+    assert crashes.keys() == {"routing", "closing", "the"}
+
+    (farm.project / "bugs").write_text("routing")
+    assert farm.fuzz("replay", crashes["routing"]).code == 1
+    assert farm.fuzz("replay", crashes["closing"]).code == 0
