@@ -11,6 +11,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Fuzz,
     Machine,
     Property,
+    QuickSuite,
     Subject,
     Suite,
     Target,
@@ -35,6 +36,12 @@ STATISTICS: Final = {
     "linear": "a byte takes at most 4 times as long in a text 16 times as long",
     "metrics": "the Prometheus metrics count 10,000 statements over 100 digests",
     "cap": "there are at most 100 entries, and statements without an entry are counted",
+}
+
+ENDINGS: Final = {
+    "quit": "COM_QUIT harms no later client",
+    "close": "closing the socket harms no later client",
+    "reset": "a TCP reset harms no later client",
 }
 
 TARGET = Target(
@@ -81,6 +88,13 @@ TARGET = Target(
             timeout_s=60.0,
             memory_mib=4096,
             weight=3.0,
+        ),
+        "endings": QuickSuite(
+            check=f"{ME}.endings:check",
+            scenarios=tuple(ENDINGS),
+            summary="each way to end a session leaves the pool whole and its connections clean",
+            thresholds=ENDINGS,
+            requires=MARIADB,
         ),
         "packets": Fuzz(
             check=f"{ME}.parts:packets",
@@ -129,4 +143,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer=f"{ME}.explaining:EXPLAINER",
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import collections
+import contextlib
 import dataclasses
 import socket
 import struct
@@ -144,6 +145,11 @@ class Line(asyncio.Protocol):
         self.is_open = False
         abort(self.transport)
 
+    def close(self) -> None:
+        """Close the connection in the normal way, after the bytes that were written."""
+        self.is_open = False
+        self.transport.close()
+
     async def _change(self) -> None:
         if not self.is_open:
             raise Lost
@@ -160,6 +166,14 @@ def abort(transport: asyncio.Transport) -> None:
         at_once = struct.pack("ii", 1, 0)
         transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, at_once)
         transport.abort()
+
+
+async def greeted(address: Address) -> Line:
+    """Connect and wait for the greeting, or for the end of a connection that is turned away."""
+    _, line = await asyncio.get_running_loop().create_connection(Line, *address)
+    with contextlib.suppress(Lost):
+        await line.read()
+    return line
 
 
 async def dial(address: Address, login: Login) -> tuple[Line, bytes]:

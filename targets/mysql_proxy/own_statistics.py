@@ -2,33 +2,39 @@
 
 from __future__ import annotations
 
+import asyncio
 import collections
 import contextlib
 import dataclasses
+import functools
 import http.client
 import math
 import re
 import secrets
 import urllib.parse
-from collections.abc import Callable, Iterator
-from typing import Any, Final
+from collections.abc import Awaitable, Callable
+from typing import Final
 
-import pymysql
 from prometheus_client.parser import text_string_to_metric_families
 
+from fuzzfarm.targets.mysql.reference.results import ServerError
+from fuzzfarm.targets.mysql_proxy import crowds, rules, suites
+from fuzzfarm.targets.mysql_proxy.client import Client
+from fuzzfarm.targets.mysql_proxy.failures import Evidence
 from fuzzfarm.targets.mysql_proxy.line import HOST
 from fuzzfarm.targets.mysql_proxy.rig import Rig
+from fuzzfarm.targets.mysql_proxy.transcript import Entry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.processes.waits import polls
 from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, filled
-from fuzzfarm.targets.toolkit.world.threads import at_once
 
 SETTLE_S: Final = 5.0
 """The seconds that the counts may lag behind the statements."""
-IN_PROCESS: Final = "left out: it times the digest function, which a proxy does not expose"
+POLL_S: Final = 0.05
+IN_PROCESS: Final = "left out: a proxy hides the time of its normalizer; sql:throughput measures it"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -62,85 +68,162 @@ def run(name: str, scale: float, rig: Rig, server: Server) -> str:
         return f"left out: set metrics in {where}"
     if name == "cap" and not (source.max_digests and (source.gauge or source.query)):
         return f"left out: set max_digests, and gauge or query, in {where}"
-    try:
-        with rig.case(0):
-            return _Scenarios(source, rig, server, where).run(name, scale)
-    finally:
-        rig.close()  # the next scenario needs a proxy without digests, if the farm starts it
+    works = {"threads": _Scenarios.threads, "metrics": _Scenarios.metrics, "cap": _Scenarios.cap}
+    work = functools.partial(works[name], _Scenarios(source, rig, server, where), scale)
+    return suites.run(rig, 0, [suites.Part(f"statistics: {name}", work)])
 
 
 class _Scenarios:
     """The scenarios on one running proxy. Its statements carry a tag that no other client uses."""
 
     def __init__(self, source: _Source, rig: Rig, server: Server, where: str) -> None:
-        self._source, self._endpoints, self._where = source, rig.stand.endpoints, where
-        self._url = urllib.parse.urlsplit(filled(source.metrics, server.values))
-        self._is_private = bool(server.settings.command)
+        self._source, self._rig, self._server, self._where = source, rig, server, where
         self._tag = f"fz{secrets.token_hex(3)}x"
+        self._answered = collections.Counter[int]()
+        self._refused = collections.Counter[int]()
+        """The statements that a full pool has turned away, which a proxy may count or not."""
 
-    def run(self, name: str, scale: float) -> str:
-        """Run the scenario with this name."""
-        limit = self._source.max_digests
-        if name == "cap":
-            self._send(20, 1, 2 * limit)
-            size = self._size()
-            if size > limit:
-                raise _wrong("number of entries", f"at most {limit}", size)
-            return f"{size} entries for {2 * limit} digests"
-        threads, rounds, digests = (100, 20, 50) if name == "threads" else (10, 10, 100)
-        rounds, digests = math.ceil(rounds * scale), min(digests, limit // 2 or digests)
-        use_metrics = name == "metrics" or not self._source.query
-        before = self._size() if name == "metrics" and self._source.gauge else None
-        self._send(threads, rounds, digests)
-        expected = dict.fromkeys(range(digests), threads * rounds)
-        what = "counter" if name == "metrics" else "counts of threads"
-        _await(what, expected, lambda: self._counts(use_metrics=use_metrics))
-        if before is not None and self._is_private:  # other clients would add digests
-            _await("gauge", before + digests, self._size)
-        return f"{threads * rounds * digests:,} statements over {digests} digests, counted exactly"
+    async def threads(self, scale: float) -> str:
+        """Require exact counts after 100 clients have sent the same 50 statements."""
+        text = await self._send(100, math.ceil(20 * scale), self._fitting(50))
+        await self._require_counts("counts of threads", use_metrics=not self._source.query)
+        return f"{text}, counted exactly"
 
-    @contextlib.contextmanager
-    def _cursor(self) -> Iterator[Any]:
-        login, (host, port) = self._endpoints.login, self._endpoints.proxy
-        who = {"user": login.user, "password": login.password.encode(), "database": login.database}
-        settings = {"read_timeout": 60, "ssl_disabled": True, "autocommit": None}
-        with pymysql.connect(host=host, port=port, **who, **settings) as connection:
-            yield connection.cursor()
+    async def metrics(self, scale: float) -> str:
+        """Require that the counter and the gauge follow the statements."""
+        digests = self._fitting(100)
+        # On a shared proxy, other clients would add digests.
+        has_gauge = self._source.gauge and self._server.settings.command
+        before = await self._size_at_rest() if has_gauge else 0
+        text = await self._send(10, math.ceil(10 * scale), digests)
+        with scenario.separately():
+            await self._require_counts("counter", use_metrics=True)
 
-    def _send(self, threads: int, rounds: int, digests: int) -> None:
-        def work(thread: int) -> None:
-            with self._cursor() as cursor:
-                for turn in range(rounds * digests):
-                    cursor.execute(f"SELECT {thread + turn} AS {self._tag}{turn % digests}x")
+        async def wrong_gauge() -> tuple[str, str] | None:
+            size = await self._size()
+            return None if size == before + digests else (f"{before + digests}", f"{size}")
 
-        at_once(threads, work)
+        if has_gauge:
+            await self._await("gauge", self._source.gauge, wrong_gauge)
+        return f"{text}, counted exactly"
 
-    def _counts(self, *, use_metrics: bool) -> dict[int, int]:
-        """Return the count of each of this scenario's statements."""
-        found = collections.Counter[int]()
-        for text, count in self._samples(self._source.counter) if use_metrics else self._rows():
-            if own := re.search(rf"(?i){self._tag}(\d+)x", text):
-                found[int(own[1])] += count
-        return dict(found)
+    async def cap(self, _scale: float) -> str:
+        """Require that twice as many digests as the limit never get more entries than that."""
+        limit, most = self._source.max_digests, 0
+        await self._size_at_rest()
+        sending = asyncio.ensure_future(self._send(20, 1, 2 * limit))
+        # A query needs a connection, which the clients may leave only at their end.
+        while not (await asyncio.wait([sending], timeout=POLL_S))[0]:
+            if self._has_gauge:
+                most = max(most, await self._size())
+        await sending
+        most = max(most, await self._size_at_rest())
+        if most > limit:
+            source = self._source.gauge if self._has_gauge else self._source.query
+            raise self._wrong("number of entries", source, f"at most {limit}", f"{most}")
+        return f"at most {most} entries for {2 * limit} digests"
 
-    def _size(self) -> int:
-        """Return the number of digests that the proxy has, with those of a connection's start."""
-        with self._cursor():
-            gauge = self._source.gauge if self._source.metrics else ""
-            return sum(it for _, it in self._samples(gauge)) if gauge else len(self._rows())
+    @property
+    def _has_gauge(self) -> bool:
+        return bool(self._source.metrics and self._source.gauge)
 
-    def _rows(self) -> list[tuple[str, int]]:
+    def _fitting(self, digests: int) -> int:
+        return min(digests, self._source.max_digests // 2 or digests)
+
+    async def _send(self, clients: int, rounds: int, digests: int) -> str:
+        async def work(number: int, client: Client) -> None:
+            # Pairs of clients race for one new digest, while the other pairs add different ones.
+            start = number // 2
+            for turn in range(start, start + rounds * digests):
+                digest = turn % digests
+                try:
+                    await client.rows(f"SELECT {number + turn} AS {self._tag}{digest}x")
+                    self._answered[digest] += 1
+                except ServerError as error:
+                    if not crowds.means_full(error):
+                        raise
+                    self._refused[digest] += 1
+
+        self._rig.tolerates_drops = True  # `integration` judges those, and they must not hide this
         try:
-            with self._cursor() as cursor:
-                cursor.execute(self._source.query)
-                return [(str(text), int(count)) for text, count in cursor.fetchall()]
-        except (pymysql.Error, ValueError, TypeError) as error:
+            at_once = await crowds.serve(self._rig, clients, crowds.READ, work)
+        finally:
+            self._rig.tolerates_drops = False
+        return (
+            f"{self._answered.total():,} statements over {digests} digests "
+            f"from {clients} clients, {at_once} of them at once"
+        )
+
+    async def _require_counts(self, what: str, *, use_metrics: bool) -> None:
+        async def first_wrong_count() -> tuple[str, str] | None:
+            found = collections.Counter[int]()
+            counted = self._samples(self._source.counter) if use_metrics else await self._rows()
+            for text, count in counted:
+                if own := re.search(rf"(?i){self._tag}(\d+)x", text):
+                    found[int(own[1])] += count
+            for digest, least in self._answered.items():
+                if not least <= found[digest] <= least + self._refused[digest]:
+                    name = f"SELECT ? AS {self._tag}{digest}x"
+                    return f"{least} for {name}", f"{found[digest]} for {name}"
+            return None
+
+        source = self._source.counter if use_metrics else self._source.query
+        await self._await(what, source, first_wrong_count)
+
+    async def _await(
+        self, what: str, source: str, difference: Callable[[], Awaitable[tuple[str, str] | None]]
+    ) -> None:
+        """Raise Violation if `difference` keeps returning an expected and an actual value."""
+        for _ in range(math.ceil(SETTLE_S / POLL_S)):
+            if await difference() is None:
+                return
+            await self._rig.wait(POLL_S, is_shown=False)
+        if found := await difference():
+            raise self._wrong(what, source, *found)
+
+    def _wrong(self, what: str, source: str, expected: str, actual: str) -> Violation:
+        transcript = self._rig.transcript
+        transcript.clients += 1
+        sent = f"after {self._answered.total():,} statements over {len(self._answered)} digests"
+        reading = Entry(transcript.clients, action=f"reads {source} {sent}", label=what)
+        reading.outcome = actual
+        facts = Evidence(expected, transcript.add(reading), rule=rules.COUNTS)
+        summary = f"statistics: wrong {what}"
+        violation = Violation(summary, expected=expected, actual=actual, facts=facts)
+        return self._rig.with_evidence(violation)
+
+    async def _size_at_rest(self) -> int:
+        """Return the number of digests, with those of a client's start, once it stays the same."""
+        await crowds.serve(self._rig, 1, crowds.READ)
+        size = -1
+        for _ in range(math.ceil(SETTLE_S / crowds.QUIET_S)):
+            await self._rig.wait(crowds.QUIET_S, is_shown=False)
+            if size == (size := await self._size()):
+                break
+        return size
+
+    async def _size(self) -> int:
+        if self._has_gauge:
+            return sum(value for _, value in self._samples(self._source.gauge))
+        return len(await self._rows())
+
+    async def _rows(self) -> list[tuple[str, int]]:
+        client = await self._rig.connect()
+        try:
+            rows = await client.rows(self._source.query)
+            return [
+                ((text or b"").decode(errors="replace"), int(count or 0)) for text, count in rows
+            ]
+        except (ServerError, ValueError) as error:
             fix = "it must return the text and the count of each digest"
             raise FarmError(f"{self._where}: the query fails ({error}): {fix}") from None
+        finally:
+            client.reset()
 
     def _samples(self, metric: str) -> list[tuple[str, int]]:
         """Return the labels and the value of each sample of a metric."""
-        url, where = self._url, self._where
+        url = urllib.parse.urlsplit(filled(self._source.metrics, self._server.values))
+        where = self._where
         try:
             if url.scheme != "http" or url.hostname not in (HOST, "localhost"):
                 raise ValueError(f"it must begin with http://{HOST}")
@@ -157,15 +240,3 @@ class _Scenarios:
         if not found:
             raise FarmError(f"{where}: there is no metric {metric}: check counter and gauge")
         return [(" ".join(it.labels.values()), int(it.value)) for it in found]
-
-
-def _await(what: str, expected: object, read_now: Callable[[], object]) -> None:
-    found = None
-    for _ in polls(SETTLE_S):
-        if (found := read_now()) == expected:
-            return
-    raise _wrong(what, expected, found)
-
-
-def _wrong(what: str, expected: object, found: object) -> Violation:
-    return Violation(f"statistics: wrong {what}", expected=expected, actual=found)

@@ -5,19 +5,25 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
+import itertools
 import os
-from collections.abc import Callable, Coroutine, Iterator
+import time
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql.reference.results import ServerError
+from fuzzfarm.targets.mysql_proxy import crowds, failures
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.mysql_proxy.client import Client, give_way
+from fuzzfarm.targets.mysql_proxy.client import Client, NoRowError, give_way
+from fuzzfarm.targets.mysql_proxy.failures import NoReplyError
 from fuzzfarm.targets.mysql_proxy.stands import Stand
 from fuzzfarm.targets.mysql_proxy.tables import Tables
+from fuzzfarm.targets.mysql_proxy.transcript import Entry, Transcript
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
@@ -32,6 +38,13 @@ LONGEST_S: Final = 40
 """The number of seconds without traffic after which a hang is reported even if the servers are
 busy.
 """
+REPEATED_HANG_S: Final = 2.0
+"""The patience with a step that has hung before. Waiting for each repeat would end a search."""
+REDUCING_HANG_S: Final = 0.25
+PROBED_CLIENTS: Final = 6
+"""The number of clients that show whether a pool of unknown size suffices for the test cases."""
+PROBE_QUIET_S: Final = 2.0
+ALIVE: Final = "a proxy that keeps running, and logs no bug"
 _BUSY: Final = (
     "COUNT(*) - 1 FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Query', 'Execute')"
 )
@@ -51,6 +64,16 @@ class Rig(Running):
         """The user's proxy, or None for one of the farm's own."""
         self.clients: list[Client] = []
         """The proxy's clients in the current test case."""
+        self.transcript = Transcript()
+        self.place = ""
+        """The running check, with its scenario if it has one."""
+        self.is_reducing = False
+        """Whether only a known failure is sought, so that a hasty verdict does no harm."""
+        self.tolerates_drops = False
+        """Whether a proxy may silently drop new clients without a declared limit."""
+        self._probed: int | None = None
+        self._arriving = 0
+        self._hung: set[str] = set()
         self._direct: list[Client] = []
         self._lasting: list[Client] = []
         self._make = make
@@ -61,8 +84,22 @@ class Rig(Running):
         self._sleepers = 0
         self._watching = contextlib.ExitStack()
 
-    def begin(self, pool: int) -> None:
+    @property
+    def name(self) -> str:
+        """The name of the proxy in findings."""
+        return self.server.settings.name if self.server else self._make.__name__.lower()
+
+    @property
+    def capacity(self) -> int:
+        """The number of clients that can hold a server connection at once, or 0 for many."""
+        return self.stand.pool or self._probed or 0
+
+    def begin(self, pool: int, place: str) -> None:
         """Begin a test case, with a pool of `pool` connections if the proxy is configurable."""
+        self.place = place
+        if self._probed is None:
+            self._probe()
+        self.transcript = Transcript()
         if self._loop is None or self._pid != os.getpid():
             self.stand, self._pid = self._make(), os.getpid()
             self._loop = asyncio.new_event_loop()
@@ -80,17 +117,20 @@ class Rig(Running):
             self._loop.run_until_complete(self._end())
         try:
             self._watching.close()
-        except Exception:  # the proxy is gone, so the next test case needs a new stand
+        except Exception as error:  # the proxy is gone, so the next test case needs a new stand
+            if isinstance(error, ServerFailure):
+                error.facts = failures.Evidence(ALIVE)
+                self.with_evidence(error)
             self.close()
             raise
 
     @contextlib.contextmanager
-    def case(self, pool: int) -> Iterator[None]:
+    def case(self, pool: int, place: str) -> Iterator[None]:
         """Run one test case within the block.
 
         Raise Undecided if fuzzfarm's own servers fail meanwhile.
         """
-        self.begin(pool)
+        self.begin(pool, place)
         try:
             yield
         finally:
@@ -111,9 +151,17 @@ class Rig(Running):
         except BaseException as error:
             bugs, self._bugs = self._bugs, []
             watching = self._watching.pop_all()
+            named = bugs[0] if bugs else self._named(error)
             try:
                 with watching:  # the report of a proxy that has died replaces the error
-                    raise (bugs[0] if bugs else _named(error)) from None
+                    raise named from None
+            except ServerFailure as death:
+                blamed = (
+                    failures.evidence_of(named).blamed if isinstance(named, Violation) else None
+                )
+                death.facts = failures.Evidence(ALIVE, blamed)
+                self.with_evidence(death)
+                raise
             finally:
                 self.close()  # any connection may be in the middle of a command
                 self.stand.examine()
@@ -134,28 +182,121 @@ class Rig(Running):
         loop.close()
         self._loop = None
 
-    async def connect(self, collation: int = wire.UTF8, *, direct: bool = False) -> Client:
-        """Return a new client of the proxy, or of the primary if `direct` is true."""
-        endpoints = self.stand.endpoints
-        client = await endpoints.connect(
-            endpoints.primary if direct else endpoints.proxy, collation
-        )
-        (self._direct if direct else self.clients).append(client)
+    def with_evidence(self, violation: Violation) -> Violation:
+        """Attach the transcript so far to a violation, and return that."""
+        evidence, entries = failures.evidence_of(violation), tuple(self.transcript.entries)
+        blamed = evidence.blamed or next((it for it in reversed(entries) if it.client), None)
+        violation.facts = dataclasses.replace(evidence, blamed=blamed, entries=entries)
+        return violation
+
+    async def connect(self, collation: int = wire.UTF8, *, first: Sequence[str] = ()) -> Client:
+        """Return a new client of the proxy, which has sent the statements in `first`.
+
+        While the pool may be full, a client that is turned away tries again. If that never ends,
+        `run` reports the refusal.
+        """
+        login = self.transcript.add_login()
+        self._arriving += 1
+        try:
+            for attempt in itertools.count(1):
+                began_s = time.monotonic()
+                try:
+                    client = await self._admitted(login, collation, first)
+                    break
+                except (ServerError, ConnectionError) as error:
+                    login.outcome = error
+                    if not self._is_turned_away(error, time.monotonic() - began_s):
+                        raise
+                await asyncio.sleep(min(attempt * 0.005, 0.2))
+        finally:
+            self._arriving -= 1
+            login.is_waiting = False
+        login.outcome = client.welcome
+        self.clients.append(client)
         return client
+
+    async def connect_directly(self, collation: int = wire.UTF8) -> Client:
+        """Return a new client of the primary."""
+        endpoints = self.stand.endpoints
+        self._direct.append(await endpoints.connect(endpoints.primary, collation))
+        return self._direct[-1]
 
     async def leave(self, *clients: Client) -> None:
         """Disconnect clients abruptly, and wait for the proxy to notice."""
         for client in clients:
-            client.line.abort()
+            client.reset()
         await self.stand.settle(sum(client.line.is_open for client in self.clients))
 
-    async def wait(self, seconds: float) -> None:
+    async def wait(self, seconds: float, *, is_shown: bool = True) -> None:
         """Let the full `seconds` pass on the proxy's clock."""
+        if seconds and is_shown:
+            self.transcript.add_remark(f"{seconds:g} s later")
         self._sleepers += 1
         try:
             await (asyncio.sleep if self.stand.now_s is None else self.stand.pause)(seconds)
         finally:
             self._sleepers -= 1
+
+    def _probe(self) -> None:
+        """Find out whether a user's proxy without `connections` serves only a few clients."""
+        self._probed = 0
+        if self.server is None or self.server.settings.connections:
+            return
+        # A failure is left to the checks, which know its step.
+        with contextlib.suppress(Violation), self.case(0, self.place):
+            crowd = crowds.serve(self, PROBED_CLIENTS, crowds.TRANSACTION, quiet_s=PROBE_QUIET_S)
+            served = self.run(crowd)
+            self._probed = served if served < PROBED_CLIENTS else 0
+        self.close()
+
+    def _others(self) -> int:
+        """Return the number of clients that compete with one that is connecting."""
+        return self._arriving - 1 + sum(client.line.is_open for client in self.clients)
+
+    async def _admitted(self, login: Entry, collation: int, first: Sequence[str]) -> Client:
+        client = await self.stand.endpoints.connect(self.stand.endpoints.proxy, collation)
+        client.transcript, client.latest = self.transcript, login
+        # Some proxies accept any login, and take a server connection for the first statement.
+        if not first and self.server is not None and 0 < self.capacity <= self._others() + 1:
+            first = crowds.READ
+        try:
+            for statement in first:
+                await client.rows(statement)
+        except BaseException:
+            client.line.abort()
+            raise
+        client.latest = login
+        return client
+
+    def _is_turned_away(self, error: Exception, waited_s: float) -> bool:
+        """Return whether a full pool may explain why a new client has failed."""
+        if self.server is None or isinstance(error, ConnectionRefusedError):
+            return False
+        if isinstance(error, ServerError):
+            return crowds.means_full(error) or self._others() > 0
+        # A silent drop needs a known limit, or else a wait that looks like a pool's timeout.
+        is_excused = self.tolerates_drops or waited_s >= crowds.QUIET_S
+        return bool(self.capacity) or (self._others() > 0 and is_excused)
+
+    def _named(self, error: BaseException) -> BaseException:
+        """Convert an error that a client received into the Violation that it indicates."""
+        blamed = self.transcript.with_error(error)
+        if isinstance(error, NoReplyError):
+            blamed = self._longest_waiting()
+            if blamed is not None:
+                error = blamed.error or error  # a client that is still being turned away
+                blamed.outcome = blamed.outcome or "(no reply)"
+        elif isinstance(error, NoRowError):
+            blamed = next(reversed(self.transcript.entries), None)
+        named = failures.of_error(error, blamed, self.place) or error
+        return self.with_evidence(named) if isinstance(named, Violation) else named
+
+    def _longest_waiting(self) -> Entry | None:
+        """Return the entry to blame for a hang. A login also waits for its first statements."""
+        waiting = self.transcript.waiting()
+        if not waiting or waiting[0].error:
+            return next(iter(waiting), None)
+        return [entry for entry in waiting if entry.client == waiting[0].client][-1]
 
     async def _open(self) -> None:
         await self.stand.open()
@@ -176,7 +317,7 @@ class Rig(Running):
         Otherwise several workers could each hold part of a small pool and deadlock waiting for the
         rest.
         """
-        holder = await self.connect(direct=True)
+        holder = await self.connect_directly()
         while await holder.value("GET_LOCK('fuzzfarm_pool', 2)") != b"1":
             await self.tables.primary.value("1")  # traffic, so the wait is not seen as a hang
         await self.stand.pause(1.0)
@@ -194,17 +335,21 @@ class Rig(Running):
             moved = sum(one.line.received_bytes for one in (*self.clients, *self._lasting))
             moved += sum(tap.moved_bytes for tap in self.stand.taps)
             looks, before = looks + 1 if moved == before and not self._sleepers else 1, moved
-            if looks % (self.stand.patience * LOOKS) == 0:
+            blamed = self._longest_waiting()
+            step = blamed.step if blamed else ""
+            if looks % int(self._patience_s(step) * LOOKS) == 0:
                 self.stand.examine()
                 if looks >= LONGEST_S * LOOKS or not await self._is_busy():
                     if (await asyncio.wait([task], timeout=4 / LOOKS))[0]:
                         break
-                    task.cancel()
-                    raise Violation(
-                        "mysql_proxy: a client gets no reply from idle or silent servers",
-                        key="mysql_proxy: a client waits, and the servers are idle",
-                    )
+                    self._hung.add(step)
+                    raise NoReplyError  # closing the rig cancels the task
         return task.result()
+
+    def _patience_s(self, step: str) -> float:
+        if step not in self._hung:
+            return self.stand.patience
+        return min(REDUCING_HANG_S if self.is_reducing else REPEATED_HANG_S, self.stand.patience)
 
     async def _is_busy(self) -> bool:
         """Return whether any server is still executing a statement."""
@@ -218,22 +363,6 @@ class Rig(Running):
     def _escaped(self, _loop: object, context: dict[str, Any]) -> None:
         if "handle" in context:
             self._bugs.append(context["exception"])
-
-
-def _named(error: BaseException) -> BaseException:
-    """Convert an error that a client received into the Violation that it indicates."""
-    match error:
-        case ProtocolError():
-            return Violation(f"mysql_proxy: a malformed reply: {error}")
-        case ServerError():
-            return Violation(
-                f"mysql_proxy: a client receives the unexpected error {error.code}",
-                error.text,
-                key=f"mysql_proxy: the error {error.code} without a cause",
-            )
-        case ConnectionError():
-            return Violation("mysql_proxy: a client loses its connection", str(error))
-    return error
 
 
 @contextlib.contextmanager

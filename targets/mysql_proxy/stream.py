@@ -14,10 +14,13 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.mysql.reference.packets import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.reference.results import Row
+from fuzzfarm.targets.mysql_proxy import crowds, failures, spelling
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
+from fuzzfarm.targets.mysql_proxy.client import Client, give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
 from fuzzfarm.targets.mysql_proxy.tap import LATE_S, ReplyFault, Way
+from fuzzfarm.targets.mysql_proxy.transcript import Answer
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 POOL: Final = 2
@@ -27,7 +30,17 @@ SIZES: Final = (*SMALL * 30, *(65535, 65536, 300_000) * 12, MAX_PAYLOAD - 15, MA
 
 The last two make a row exactly fill a packet, or start with the EOF byte.
 """
-SHAPES: Final = ("one row", "two rows", "two results", "an error", "in a transaction", "long query")
+LARGE_BYTES: Final = 1 << 20
+STEPS: Final = {
+    "one row": "a query with one row",
+    "two rows": "a query with two rows",
+    "two results": "a query with two results",
+    "an error": "a query that fails",
+    "in a transaction": "a query in a transaction",
+    "long query": "a long query",
+}
+"""The name in crash keys for each shape of a query."""
+SHAPES: Final = tuple(STEPS)
 READERS: Final = ("reads", "reads", "reads slowly", "leaves at once", "leaves within the reply")
 _MARKER: Final = re.compile(r"mark-\d\d-\d\d")
 _LATE_MARKER: Final = "mark-99-00"
@@ -62,7 +75,8 @@ def strategy() -> st.SearchStrategy[list[list[Exchange]]]:
 
 def check(plan: list[list[Exchange]], rig: Rig) -> None:
     """Raise Violation if a reply is wrong, or if the pool has shrunk or grown afterwards."""
-    with remarked(), rig.case(POOL):
+    attempts.record(plan)
+    with remarked(), rig.case(POOL, "stream"):
         rig.run(_play(plan, rig))
 
 
@@ -95,7 +109,9 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
     With `one_more`, an extra client sends a query meanwhile. That exposes a pool that exceeds its
     size without depending on a race.
     """
-    clients = [await rig.connect() for _ in range(min(rig.stand.pool or POOL, POOL))]
+    clients = [await rig.connect() for _ in range(min(rig.capacity or POOL, POOL))]
+    for client in clients:
+        client.label = "a read after the other clients have left"
     await _read_at_once(rig, clients)
     for number, client in enumerate(clients):
         exchange = Exchange("in a transaction", 1, "reads", "answers", 0, [])
@@ -107,7 +123,7 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
     await late.send(wire.QUERY + f"BEGIN; {text}".encode())  # BEGIN needs the busy primary
     await give_way(4)
     await rig.leave(*clients)
-    _judge(await late.answer(), _LATE_MARKER, rows, is_harmed=False)
+    _judge(late, await late.answer(), _LATE_MARKER, rows, is_harmed=False)
     await rig.leave(late)
 
 
@@ -131,7 +147,8 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     for tap in taps:
         tap.gate.set()
     for client, marker in zip(clients, markers, strict=True):
-        _judge(await client.answer(), marker, query("one row", 1, marker)[1], is_harmed=False)
+        rows = query("one row", 1, marker)[1]
+        _judge(client, await client.answer(), marker, rows, is_harmed=False)
 
 
 async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
@@ -140,8 +157,8 @@ async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
         if not client.line.is_open:
             client = await rig.connect()
         if not await _exchange(rig, client, f"mark-{number:02}-{turn:02}", exchange):
-            client.line.abort()
-    client.line.abort()
+            client.reset()
+    client.reset()
 
 
 async def _exchange(rig: Rig, client: Client, marker: str, exchange: Exchange) -> bool:
@@ -153,11 +170,16 @@ async def _exchange(rig: Rig, client: Client, marker: str, exchange: Exchange) -
         tap.reply_faults[marker.encode()] = ReplyFault(way, exchange.cuts, exchange.percent)
     text, rows = query(exchange.shape, exchange.size, marker)
     if exchange.shape == "in a transaction":
-        await client.rows("BEGIN")
+        client.label = ""
+        if (refusal := (await client.ask(wire.QUERY + b"BEGIN")).error) is not None:
+            if _is_crowded_out(rig, refusal):
+                return False
+            raise refusal
+    client.label = _step_of(exchange)
     await client.send(wire.QUERY + text.encode(), exchange.cuts)
     try:
         if exchange.client == "leaves within the reply":
-            await client.line.read()
+            await client.read_beginning()
         if exchange.client.startswith("leaves"):
             await give_way(4)
             return False
@@ -169,9 +191,21 @@ async def _exchange(rig: Rig, client: Client, marker: str, exchange: Exchange) -
         if way in ("answers", "is late"):
             raise
         return False
-    is_harmed = way in ("dies", "says it twice")
-    _judge(answer, marker, rows, is_harmed=is_harmed)
+    is_harmed = way in ("dies", "says it twice") or _is_crowded_out(rig, answer.error)
+    _judge(client, answer, marker, rows, is_harmed=is_harmed)
     return not is_harmed
+
+
+def _is_crowded_out(rig: Rig, error: Exception | None) -> bool:
+    """Return whether a user's proxy has turned a query away while others may fill its pool."""
+    return rig.server is not None and len(rig.clients) > 1 and crowds.means_full(error)
+
+
+def _step_of(exchange: Exchange) -> str:
+    """Return the name of an exchange in crash keys."""
+    if exchange.size <= LARGE_BYTES or exchange.shape == "an error":
+        return STEPS[exchange.shape]
+    return "a query of 16 MiB" if exchange.shape == "long query" else "a row of 16 MiB"
 
 
 def query(shape: str, size: int, marker: str) -> tuple[str, tuple[Row, ...]]:
@@ -192,19 +226,19 @@ def query(shape: str, size: int, marker: str) -> tuple[str, tuple[Row, ...]]:
     return one, (row,)
 
 
-def _judge(answer: Answer, marker: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
+def _judge(
+    client: Client, answer: Answer, marker: str, rows: tuple[Row, ...], *, is_harmed: bool
+) -> None:
     text = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
     if set(_MARKER.findall(text)) - {marker}:
-        raise Violation(
-            "stream: a client gets the reply to another query",
-            marker,
-            expected=rows,
-            actual=answer.error or answer.rows,
-        )
-    if not (is_harmed and answer.error) and (answer.rows != rows or marker not in text):
-        raise Violation(
-            "stream: a reply is not what the server sent",
-            marker,
-            expected=rows,
-            actual=answer.error or answer.rows,
-        )
+        problem = "a client gets the reply to another query"
+    elif not (is_harmed and answer.error) and (answer.rows != rows or marker not in text):
+        problem = "a reply is not what the server sent"
+    else:
+        return
+    facts = failures.Evidence(spelling.of_rows(rows) if rows else "an error", client.latest)
+    actual = answer.error or answer.rows
+    violation = Violation(
+        problem, marker, check="stream", expected=rows, actual=actual, facts=facts
+    )
+    raise failures.at_step(violation, client.latest.step)

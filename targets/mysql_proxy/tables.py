@@ -11,7 +11,6 @@ from typing import Final
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.oracles import Violation
 
 LOCKED: Final = 1205
 """The error code for a lock wait timeout."""
@@ -20,6 +19,10 @@ _MAKE: Final = (
     "(id INT PRIMARY KEY AUTO_INCREMENT, v BIGINT NOT NULL DEFAULT 0) ENGINE=InnoDB; "
     "INSERT INTO {0} (id) VALUES (1), (2), (3)"
 )
+
+
+class LockedError(Exception):
+    """A transaction locks a table although all clients have left."""
 
 
 class Tables:
@@ -67,10 +70,7 @@ class Tables:
         except ServerError as error:
             if error.code != LOCKED:
                 raise
-            raise Violation(
-                "mysql_proxy: a transaction stays open on the server without a client",
-                key="mysql_proxy: a transaction is open that no client has",
-            ) from None
+            raise LockedError from None
         await self.replicate()
 
     async def replicate(self) -> None:

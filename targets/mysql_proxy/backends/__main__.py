@@ -20,7 +20,7 @@ from fuzzfarm.targets.mysql_proxy.backends.mariadb import NAME, Servers
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
 from fuzzfarm.targets.support import connects
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.platform import guardian, procfs
+from fuzzfarm.targets.support.platform import guardian, host, procfs
 from fuzzfarm.targets.support.temporary_folders import own_folder
 
 LOOK_S = 0.05
@@ -67,6 +67,7 @@ def main(descriptor: int, owner: int) -> None:
             _leave()
 
     guardian.tag(0, None)  # this process outlives a run, to remove the servers' files
+    host.limit_address_space(None)  # that limit was meant for the worker that started it
     manager, listener = ServerManager(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
     # A timer also detects the owner's exit during server start-up, which takes seconds.

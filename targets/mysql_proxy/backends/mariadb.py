@@ -7,7 +7,6 @@ import os
 import pathlib
 import secrets
 import shutil
-import subprocess
 from typing import Any, Final
 
 import pymysql
@@ -15,7 +14,8 @@ import pymysql
 from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError, one_line
-from fuzzfarm.targets.support.processes.running import run
+from fuzzfarm.targets.support.processes.tree import ProcessTree
+from fuzzfarm.targets.toolkit.servers import starting
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience
@@ -146,12 +146,14 @@ class Servers:
 
 
 def _run_installer(words: list[str]) -> None:
-    """Run mariadb-install-db, and raise StartError if it fails or takes too long."""
+    """Run mariadb-install-db, and raise StartError if it fails or takes too long.
+
+    Like every server, it runs in a process tree, which does not inherit a worker's memory limit.
+    """
+    settings = ServerSettings("mariadb-install-db", start_seconds=INSTALL_S)
     try:
-        done = run(words, INSTALL_S, own_group=True)  # the script starts a server
-    except subprocess.TimeoutExpired:
-        raise StartError(
-            f"mariadb-install-db took more than {INSTALL_S:.0f} s; raise {deadlines.VARIABLE}"
-        ) from None
-    if done.returncode:
-        raise StartError(done.stderr or done.stdout)
+        with contextlib.closing(ProcessTree()) as tree:
+            starting.complete(tree, settings, (words, {}))
+    except starting.NotStarted as problem:
+        fix = problem.fix.replace("start_seconds", deadlines.VARIABLE)
+        raise StartError(f"mariadb-install-db: {problem.cause}: {fix}") from None

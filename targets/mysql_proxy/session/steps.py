@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Container, Sequence
 from typing import Any, ClassVar, Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
+from fuzzfarm.targets.mysql_proxy.failures import Taken
+from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session import statements as answer
-from fuzzfarm.targets.mysql_proxy.session.clients import COLLATIONS, COUNT, WAYS, Clients
+from fuzzfarm.targets.mysql_proxy.session.clients import COLLATIONS, WAYS, Clients
+from fuzzfarm.targets.mysql_proxy.session.course import Course
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLIENT: Final = st.sampled_from((0, 0, 0, 1, 1, 2))
 NAMES: Final = st.sampled_from(tuple(COLLATIONS))
@@ -57,7 +60,7 @@ def step(**strategies: st.SearchStrategy[Any]) -> Callable[[Step], Any]:
     def decorate(work: Step) -> Any:
         @functools.wraps(work)
         def run(self: Sessions, **drawn: Any) -> None:
-            self.do(lambda: work(self, **drawn))
+            self.course.take((work.__name__, drawn), lambda: work(self, **drawn))
 
         # mypy cannot rule out a strategy named `target`, which `rule` expects to be a bundle.
         return rule(**strategies)(run)  # type: ignore[call-overload]  # none is called `target`
@@ -75,25 +78,18 @@ class Sessions(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.clients = Clients(self.rig)
-        self._is_over = True
-        with remarked():
-            self.rig.begin(COUNT)
-            self.rig.run(self.rig.tables.renew())
-            self._is_over = False
+        self.course = Course(self.rig)
 
-    def do(self, work: Callable[[], Any]) -> None:
-        """Run a coroutine, unless an earlier step has failed."""
-        if not self._is_over:
-            self._is_over = True
-            with remarked():
-                self.rig.run(work())
-                self._is_over = False
+    @property
+    def clients(self) -> Clients:
+        """The current clients. A failure may have replaced the earlier ones."""
+        return self.course.clients
 
     def teardown(self) -> None:
-        """Compare the final session states and end the test case."""
-        self.do(self.clients.look_back)
-        self.rig.end()
+        """Compare the final session states, end the test case, and raise one of its failures."""
+        self.course.end()
+        if failure := self.course.chosen_failure():
+            raise failure
 
     async def _send(self, client: int, *texts: str) -> None:
         await (await self.clients.get(client)).send(*texts)
@@ -165,6 +161,15 @@ class Sessions(RuleBasedStateMachine):
             await twins.send(*_BETWEEN[between])
             await twins.execute(statement)
             await self.clients.close(twins, statement)
+
+    @step(is_prepared=st.booleans())
+    async def read_first(self, is_prepared: bool) -> None:
+        """Have a new client begin with a read, which nothing keeps from a replica."""
+        twins = await self.clients.replace(1)
+        if not is_prepared:
+            await twins.send(answer.ROWS)
+        elif statement := await self.clients.prepare(twins, answer.ROWS):
+            await twins.execute(statement)
 
     @step(kind=st.sampled_from(tuple(_SHARED)))
     async def follow_a_client(self, kind: str) -> None:
@@ -281,3 +286,15 @@ class Sessions(RuleBasedStateMachine):
 def machine(rig: Rig) -> type[Sessions]:
     """Return the state machine class for a proxy."""
     return type("Sessions", (Sessions,), {"rig": rig})
+
+
+def replay(rig: Rig, steps: Sequence[Taken], kept: Container[int] | None) -> list[Violation]:
+    """Take steps with only the queries at the `kept` positions, and return all failures."""
+    sessions = machine(rig)()
+    sessions.clients.shared.kept = kept
+    for name, drawn in steps:
+        if sessions.course.restarts:
+            break
+        getattr(sessions, name)(**drawn)
+    sessions.course.end(is_thorough=True)
+    return sessions.course.failures

@@ -7,16 +7,19 @@ import itertools
 import math
 import re
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from typing import Final
 
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql.reference.statements import write_execute
+from fuzzfarm.targets.mysql_proxy import failures, rules
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.mysql_proxy.client import Answer, Client
+from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.rig import Rig
+from fuzzfarm.targets.mysql_proxy.session import compare
 from fuzzfarm.targets.mysql_proxy.session import statements as answer
-from fuzzfarm.targets.mysql_proxy.session.compare import require_same
+from fuzzfarm.targets.mysql_proxy.session.compare import Extent
+from fuzzfarm.targets.mysql_proxy.transcript import Answer
 from fuzzfarm.targets.toolkit import custom_coverage
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -37,20 +40,32 @@ class Prepared:
     is_open: bool = True
 
 
+@dataclasses.dataclass(slots=True)
+class Shared:
+    """The state that the pairs of one test case have in common."""
+
+    writers: set[Twins] = dataclasses.field(default_factory=set)
+    """The pairs whose writes a replica may not have yet."""
+    differences: list[Violation] = dataclasses.field(default_factory=list)
+    """The failures after which the comparison could go on."""
+    statements: int = 0
+    """The number of queries so far."""
+    kept: Container[int] | None = None
+    """The positions of the only queries to send, while a failure is reduced."""
+
+
 class Twins:
-    """The pair of clients that writes row `me`.
+    """The pair of clients that writes row `me`."""
 
-    `writers` holds the pairs whose writes a replica may not have yet.
-    """
-
-    def __init__(
-        self, rig: Rig, me: int, sides: tuple[Client, Client], writers: set[Twins]
-    ) -> None:
+    def __init__(self, rig: Rig, me: int, sides: tuple[Client, Client], shared: Shared) -> None:
         self.sides = sides
         """The proxied client and the direct client."""
         self.prepared: list[Prepared] = []
         self._rig = rig
-        self._writers = writers
+        self._shared = shared
+        self._writers = shared.writers
+        self._wrong_details: set[str] = set()
+        self._has_only_read = True
         self._may_be_bound = False
         self._is_uncommitted = False
         self._committed_s = self._acted_s = -math.inf
@@ -68,7 +83,7 @@ class Twins:
             }
             for table in (rig.tables.proxied, rig.tables.direct)
         ]
-        require_same("at the login", sides[0].welcome, sides[1].welcome)
+        self._compare("at the login", sides[0].welcome, sides[1].welcome)
 
     def spelled(self, text: str, side: int = 0) -> str:
         """Return a statement with its placeholders filled in for one side."""
@@ -76,7 +91,11 @@ class Twins:
 
     async def send(self, *texts: str) -> None:
         """Send each statement as a query on both sides, and compare the replies."""
+        shared = self._shared
         for text in texts:
+            shared.statements += 1
+            if shared.kept is not None and shared.statements - 1 not in shared.kept:
+                continue
             self._may_be_bound |= text not in _MOVABLE
             await self._both(text, [wire.QUERY + self.spelled(text, n).encode() for n in (0, 1)])
 
@@ -90,20 +109,22 @@ class Twins:
             await self.command("COM_RESET_CONNECTION", wire.RESET)
         else:
             login = dataclasses.replace(self._rig.stand.endpoints.login, collation=collation)
-            require_same("COM_CHANGE_USER", *[await it.change_user(login) for it in self.sides])
+            self._compare("COM_CHANGE_USER", *[await it.change_user(login) for it in self.sides])
+        self._has_only_read = False
         self.prepared, self._may_be_bound, self._is_uncommitted = [], False, False
 
     async def prepare(self, text: str) -> Prepared | None:
         """Prepare a statement on both sides. Return None if it is rejected."""
         numbers, answers = [], []
         self._may_be_bound = True
+        self._has_only_read &= text == answer.ROWS
         for side, client in enumerate(self.sides):
             try:
                 numbers.append(await client.prepare(self.spelled(text, side)))
                 answers.append(Answer())
             except ServerError as error:
                 answers.append(Answer(error=error))
-        require_same(f"COM_STMT_PREPARE {text}", *answers)
+        self._compare(f"COM_STMT_PREPARE {text}", *answers)
         if not numbers:
             return None
         # A statement ID may be reused once its statement is closed.
@@ -159,9 +180,10 @@ class Twins:
         status = self.sides[1].status
         custom_coverage.reach(text[:24], status & 3, direct.error is None)
         is_single = len(proxied.results) == 1 and proxied.error is None
+        self._has_only_read &= text == answer.ROWS
         if is_single and proxied.rows and answer.SERVER in text:
-            self._require_server(text, proxied.rows[0][0])
-        require_same(text, proxied, direct)
+            self._judge_server(text, proxied.rows[0][0])
+        self._compare(text, proxied, direct)
         now_s = self._rig.stand.now_s or 0.0
         if text not in _ONLY_READS:
             self._acted_s = now_s
@@ -173,22 +195,62 @@ class Twins:
             if writes or text in answer.COMMITS:
                 self._committed_s = now_s
 
-    def _require_server(self, text: str, server_id: bytes | None) -> None:
-        """Raise Violation if the wrong server answered a read."""
-        stand, status = self._rig.stand, self.sides[1].status
+    def _compare(self, text: str, proxied: Answer, direct: Answer) -> None:
+        """Record the differences of two replies. Raise Violation for one that ends the session."""
+        details = set()
+        for difference in compare.differences(proxied, direct):
+            violation = compare.violation_of(difference, self.sides[0].latest, direct, text)
+            if difference.extent is Extent.WHOLE:
+                raise violation
+            if difference.extent is Extent.DETAIL:
+                details.add(difference.what)
+            # A flag that stays wrong belongs to the step at which it went wrong.
+            if difference.what not in self._wrong_details:
+                self._record(violation)
+        if direct.results:
+            self._wrong_details = details
+
+    def _record(self, violation: Violation) -> None:
+        violation.facts = dataclasses.replace(
+            failures.evidence_of(violation), statements=self._shared.statements
+        )
+        self._shared.differences.append(self._rig.with_evidence(violation))
+
+    def _judge_server(self, text: str, server_id: bytes | None) -> None:
+        """Record a failure if the wrong server answered a read."""
         if not (server_id or b"").isdigit():
             return  # a reply to another query, which the comparison reports
-        if not self._rig.tables.is_primary(server_id):
-            if status & wire.IN_TRANSACTION:
-                raise Violation("session: a replica answers within a transaction", text)
-            if text in answer.LOCKS:
-                raise Violation("session: a replica answers a read that locks", text)
-            if stand.now_s is not None and stand.now_s - self._committed_s < stand.sticky_s:
-                raise Violation("session: a replica answers right after the client's write", text)
-        elif stand.now_s is not None and stand.now_s - self._acted_s > stand.sticky_s:
-            is_free = not self._may_be_bound and status & 3 == wire.AUTOCOMMIT
+        is_primary = self._rig.tables.is_primary(server_id)
+        problem = self._against_primary(text) if is_primary else self._against_replica(text)
+        if problem:
+            latest = self.sides[0].latest
+            expected = f"the ID of {'a replica' if is_primary else 'the primary'} in front"
+            facts = failures.Evidence(expected, latest, rule=rules.ROUTING)
+            violation = Violation(problem, text, check="session", facts=facts)
+            is_query = latest.command[:1] == wire.QUERY
+            self._record(violation if is_query else failures.at_step(violation, latest.step))
+
+    def _against_replica(self, text: str) -> str:
+        """Return why a replica must not answer this read, or "" if it may."""
+        stand = self._rig.stand
+        if self.sides[1].status & wire.IN_TRANSACTION:
+            return "a replica answers within a transaction"
+        if text in answer.LOCKS:
+            return "a replica answers a read that locks"
+        if stand.now_s is not None and stand.now_s - self._committed_s < stand.sticky_s:
+            return "a replica answers right after the client's write"
+        return ""
+
+    def _against_primary(self, text: str) -> str:
+        """Return why the primary must not answer this read, or "" if it may."""
+        stand, problem = self._rig.stand, "reads stay on the primary without a reason"
+        if stand.sticky_s and self._has_only_read:
+            return problem
+        if stand.now_s is not None and stand.now_s - self._acted_s > stand.sticky_s:
+            is_free = not self._may_be_bound and self.sides[1].status & 3 == wire.AUTOCOMMIT
             if is_free and text in _ONLY_READS:
-                raise Violation("session: reads stay on the primary without a reason", text)
+                return problem
+        return ""
 
 
 def _about(kind: bytes, number: int) -> bytes:

@@ -103,7 +103,7 @@ def test_a_result_before_an_error_is_not_the_id_of_a_server(rig):
     state = machine(rig)()
     texts = ["SELECT LAST_INSERT_ID()", "USE fuzzfarm_nowhere", said.ROWS]
     state.in_one_packet(client=0, texts=texts)
-    assert not state._is_over
+    assert not state.course.failures
     state.teardown()
 
 
