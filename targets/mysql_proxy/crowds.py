@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy.client import Client
+from fuzzfarm.targets.mysql_proxy.transcript import Entry
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.mysql_proxy.rig import Rig
@@ -31,18 +32,19 @@ def means_full(error: BaseException | None) -> bool:
 
 async def serve(
     rig: Rig, count: int, first: Sequence[str], work: Work | None = None, quiet_s: float = QUIET_S
-) -> int:
-    """Run `count` clients, and return how many the proxy has served before any of them left.
+) -> list[Entry]:
+    """Run `count` clients, and return the last of `first` for each that was served before any left.
 
     Each client sends `first`, and waits until the proxy serves no further one. It then does its
     `work` and leaves, which makes room for those that the proxy has queued or turned away.
     """
-    served, is_released = 0, asyncio.Event()
+    served: list[Entry] = []
+    is_released = asyncio.Event()
 
     async def run_client(number: int) -> None:
-        nonlocal served
         client = await rig.connect(first=first)
-        served += not is_released.is_set()
+        if not is_released.is_set():
+            served.append(client.latest)
         await is_released.wait()
         if work is not None:
             await work(number, client)
@@ -50,10 +52,10 @@ async def serve(
 
     async def release() -> None:
         quiet_polls, before = 0, 0
-        while served < count and (quiet_polls * POLL_S < quiet_s or served < _owed(rig)):
+        while before < count and (quiet_polls * POLL_S < quiet_s or before < _owed(rig)):
             await asyncio.sleep(POLL_S)  # the rig reports a hang or a refusal if this never ends
-            quiet_polls = quiet_polls + 1 if served == before else 0
-            before = served
+            quiet_polls = quiet_polls + 1 if len(served) == before else 0
+            before = len(served)
         is_released.set()
 
     await asyncio.gather(release(), *map(run_client, range(count)))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Callable, Sequence
 from typing import Final
@@ -15,6 +16,7 @@ from fuzzfarm.targets.mysql_proxy.session import steps
 from fuzzfarm.targets.mysql_proxy.transcript import Entry
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 
 _SEARCHES: Final = ("session", "stream")
 """The checks whose test cases are generated, and so have steps to remove."""
@@ -43,17 +45,23 @@ def explain(failed: FailedCase) -> Explanation | None:
         entries = _telling(evidence.entries, evidence.blamed)
     else:
         entries = _of_last_clients(evidence)
-        if others := max(_clients(evidence.entries)) - len(_clients(entries)):
+        if others := max(_clients(evidence.entries), default=0) - len(_clients(entries)):
             conversation.comment(f"other clients that are left out here: {others}")
     conversation.expected = evidence.expected
     numbers = {client: number for number, client in enumerate(sorted(_clients(entries)), 1)}
     for entry in entries:
         _add(conversation, entry, numbers)
-    return conversation.explanation(needs=_needs(failed, entries))
+    return conversation.explanation(_summary(failed), _needs(failed, entries))
 
 
 def _evidence(failed: FailedCase) -> Evidence:
     return failures.evidence_of(failed.violation) if failed.violation else Evidence()
+
+
+def _summary(failed: FailedCase) -> str:
+    """Return the symptom without the check. The log of a proxy that has died names its failure."""
+    violation = failed.violation
+    return "" if violation is None or isinstance(violation, ServerFailure) else violation.symptom
 
 
 def _clients(entries: Sequence[Entry]) -> set[int]:
@@ -82,8 +90,8 @@ def _reduced_session(failed: FailedCase, rig: Rig) -> Evidence | None:
     """Remove steps of the state machine, and then single statements of the remaining ones."""
     taken = _evidence(failed).steps
 
-    def play(chosen: Sequence[int], kept: Sequence[int] | None = None) -> None:
-        for violation in steps.replay(rig, [taken[index] for index in chosen], kept):
+    def play(chosen: Sequence[int], kept: Sequence[int] | None = None, column: str = "") -> None:
+        for violation in steps.replay(rig, [taken[index] for index in chosen], kept, column):
             if failed.is_repeated_by(violation):
                 raise violation
 
@@ -91,10 +99,11 @@ def _reduced_session(failed: FailedCase, rig: Rig) -> Evidence | None:
     if by_steps is None:
         return None
     chosen, evidence = by_steps
-    by_statements = _shortest(
-        failed, rig, range(evidence.statements), lambda kept: play(chosen, kept)
-    )
-    return by_statements[1] if by_statements else evidence
+    for column in dict.fromkeys((evidence.column, "")):
+        play_some = functools.partial(play, chosen, column=column)
+        if by_statements := _shortest(failed, rig, range(evidence.statements), play_some):
+            return by_statements[1]
+    return evidence
 
 
 def _reduced_stream(failed: FailedCase, rig: Rig) -> Evidence | None:
@@ -112,7 +121,7 @@ def _reduced_stream(failed: FailedCase, rig: Rig) -> Evidence | None:
 
 def _telling(entries: Sequence[Entry], blamed: Entry | None) -> list[Entry]:
     """Return the entries without uneventful logins and clients, and with the blamed one last."""
-    kept = [entry for entry in entries if entry is not blamed and not entry.is_plain_login]
+    kept = [it for it in entries if not (it is blamed or it.is_plain_login or it.is_waiting)]
     active = {entry.client for entry in kept if entry.command or entry.label}
     kept = [entry for entry in kept if entry.client in active or not entry.client]
     return [*kept, blamed] if blamed else kept
@@ -121,7 +130,7 @@ def _telling(entries: Sequence[Entry], blamed: Entry | None) -> list[Entry]:
 def _of_last_clients(evidence: Evidence) -> list[Entry]:
     """Return the last entries of the blamed client and of its predecessors."""
     assert evidence.blamed is not None, "only such a failure is assessed"
-    last = evidence.blamed.client
+    last = evidence.blamed.client or max(_clients(evidence.entries), default=0)
     before = itertools.takewhile(lambda entry: entry is not evidence.blamed, evidence.entries)
     is_crowded = max(_clients(evidence.entries), default=0) > MOST_CLIENTS
     near = [entry for entry in before if not is_crowded or last - 1 <= entry.client <= last]
@@ -140,11 +149,13 @@ def _add(conversation: Conversation, entry: Entry, numbers: dict[int, int]) -> N
 def _needs(failed: FailedCase, entries: Sequence[Entry]) -> list[str]:
     """Return what causes the failure: the steps before the one that shows it, or else that one."""
     *causes, last = entries
-    if failed.check == "endings":
-        return [f"sessions that end by {failed.data.split()[0].decode()}"]
     if failed.check not in _SEARCHES:
+        return [_evidence(failed).cause or last.step]
+    if any(entry.is_unread for entry in causes):
+        return [failures.UNREAD]
+    if failed.check == "stream":
         return [last.step]
-    return [entry.step for entry in causes if entry.command] or [last.step]
+    return [entry.step for entry in causes if entry.command or entry.label] or [last.step]
 
 
 EXPLAINER: Final = Explainer(assess, explain)

@@ -15,6 +15,8 @@ from fuzzfarm.targets.mysql_proxy.transcript import LOGIN, Entry
 from fuzzfarm.targets.toolkit.oracles import Violation, extended
 from fuzzfarm.targets.toolkit.rules import Rule
 
+UNREAD: Final = "a client that leaves without reading its reply"
+"""The cause by which the findings of several checks are grouped."""
 _LIMIT_HINT: Final = "if the proxy is meant to drop clients beyond a limit, set `connections`"
 
 
@@ -36,10 +38,14 @@ class Evidence:
     entries: Sequence[Entry] = ()
     """The transcript up to the failure."""
     rule: Rule = rules.TRANSPARENT
+    cause: str = ""
+    """For a scenario: the phrase by which the failure is grouped."""
     steps: Sequence[Taken] = ()
     """For `session`: the steps that the proxy has seen since its start."""
     statements: int = 0
     """For `session`: the number of queries that those steps have sent."""
+    column: str = ""
+    """For `session`: the name of the column that has a wrong value."""
 
 
 def evidence_of(violation: Violation) -> Evidence:

@@ -32,6 +32,14 @@ _BASIC: Final = (
     "SELECT * FROM {t}_all",
     "DROP TABLE {t}_all",
 )
+_CAUSES: Final = {
+    "split": "a replica",
+    "prepared": "a prepared statement",
+    "pool": "many clients",
+    "isolation": "a user variable",
+    "transaction": "a transaction",
+}
+"""The phrases by which the findings of a scenario are grouped."""
 
 
 def check(data: bytes, rig: Rig) -> str:
@@ -41,7 +49,8 @@ def check(data: bytes, rig: Rig) -> str:
     """
     name, scale = scenario.read(data, SCENARIOS, largest=4.0)
     works = (functools.partial(work, rig, scale) for work in SCENARIOS[name])
-    return suites.run(rig, POOL, (suites.Part(f"integration: {name}", work) for work in works))
+    parts = (suites.Part(f"integration: {name}", work, _CAUSES.get(name, "")) for work in works)
+    return suites.run(rig, POOL, parts)
 
 
 def _require(
@@ -126,9 +135,9 @@ async def _first_read(rig: Rig, _scale: float) -> str:
 async def _write(rig: Rig, _scale: float) -> str:
     if rig.stand.sticky_s:
         await _writer(rig)
-        written = await rig.tables.primary.rows(f"SELECT v FROM {rig.tables.proxied} WHERE id = 4")
-        is_primary = written == ((rig.tables.ids[0],),)
-        _require(is_primary, "a write is not on the primary", "the new row on the primary")
+        table = rig.tables.proxied
+        count = await rig.value_on_primary(f"COUNT(*) FROM {table} WHERE v = @@server_id")
+        _require(count == b"1", "a write is not on the primary", "1", rule=rules.ROUTING)
     return ""
 
 
@@ -214,9 +223,9 @@ async def _prepared_writes(rig: Rig, scale: float) -> str:
     write = await client.prepare(f"INSERT INTO {table} (v) VALUES (? + @@server_id)")
     for done in range(1, times + 1):
         await client.ask(write_execute(write, (0,)))
-        count = await rig.tables.primary.value(f"COUNT(*) FROM {table} WHERE v = @@server_id")
+        count = await rig.value_on_primary(f"COUNT(*) FROM {table} WHERE v = @@server_id")
         problem = "prepared writes are not on the primary"
-        _require(count == b"%d" % done, problem, "a new row on the primary")
+        _require(count == b"%d" % done, problem, f"{done}")
     return f"{times} writes on the primary"
 
 
@@ -272,15 +281,22 @@ async def _pool_limit(rig: Rig, _scale: float) -> str:
     limit = rig.stand.pool
     if not limit:
         return "the proxy has no configured limit"
-    served = await crowds.serve(rig, limit + 2, (*crowds.TRANSACTION, "SELECT CONNECTION_ID()"))
+    served = await crowds.serve(rig, limit + 2, ("BEGIN", "SELECT CONNECTION_ID()"))
+    connections = {
+        answer.rows
+        for answer in (entry.outcome for entry in served)
+        if isinstance(answer, Answer) and answer.results[0].status & wire.IN_TRANSACTION
+    }
+    text = f"{len(connections)} server connections were in a transaction at once"
+    rig.transcript.add_remark(text)
     _require(
-        served <= limit,
+        len(connections) <= limit,
         "the pool exceeds its connection limit",
-        f"at most {limit} open transactions, and not {served}",
+        f"at most {limit}",
         key="more connections than the pool may have",
         rule=rules.POOL,
     )
-    return f"{served} of {limit} were in use at once"
+    return f"{text}, of {limit}"
 
 
 async def _next_client(rig: Rig, scale: float) -> str:
@@ -371,9 +387,9 @@ async def _rollback(rig: Rig, _scale: float) -> str:
     client, other = await _in_transaction(rig)
     await _disturb(rig, other)
     await client.rows("ROLLBACK")
-    for reader in filter(None, (client, other, rig.tables.primary)):
-        left = await reader.value(_inserted(rig))
-        _require(left == b"0", "a rollback leaves rows", "0, also on the primary itself")
+    readers = [reader.value for reader in (client, other) if reader is not None]
+    for read in (*readers, rig.value_on_primary):
+        _require(await read(_inserted(rig)) == b"0", "a rollback leaves rows", "0")
     return "no row is left"
 
 

@@ -151,7 +151,7 @@ class _Scenarios:
             self._rig.tolerates_drops = False
         return (
             f"{self._answered.total():,} statements over {digests} digests "
-            f"from {clients} clients, {at_once} of them at once"
+            f"from {clients} clients, {len(at_once)} of them at once"
         )
 
     async def _require_counts(self, what: str, *, use_metrics: bool) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 import dataclasses
 import itertools
 import os
@@ -13,7 +14,7 @@ from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.mysql.reference.results import ServerError
-from fuzzfarm.targets.mysql_proxy import crowds, failures
+from fuzzfarm.targets.mysql_proxy import crowds, failures, spelling
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Client, NoRowError, give_way
 from fuzzfarm.targets.mysql_proxy.failures import NoReplyError
@@ -184,9 +185,13 @@ class Rig(Running):
 
     def with_evidence(self, violation: Violation) -> Violation:
         """Attach the transcript so far to a violation, and return that."""
-        evidence, entries = failures.evidence_of(violation), tuple(self.transcript.entries)
-        blamed = evidence.blamed or next((it for it in reversed(entries) if it.client), None)
-        violation.facts = dataclasses.replace(evidence, blamed=blamed, entries=entries)
+        evidence, entries = failures.evidence_of(violation), self.transcript.entries
+        # Entries that still wait would change when their connections are closed.
+        copies = {entry: copy.copy(entry) for entry in entries}
+        blamed = evidence.blamed or next(reversed(entries), None)
+        if blamed is not None:
+            blamed = copies.get(blamed, blamed)
+        violation.facts = dataclasses.replace(evidence, blamed=blamed, entries=(*copies.values(),))
         return violation
 
     async def connect(self, collation: int = wire.UTF8, *, first: Sequence[str] = ()) -> Client:
@@ -196,6 +201,8 @@ class Rig(Running):
         `run` reports the refusal.
         """
         login = self.transcript.add_login()
+        if collation != wire.UTF8:
+            login.action = f"{login.action} with the collation {collation}"
         self._arriving += 1
         try:
             for attempt in itertools.count(1):
@@ -221,6 +228,13 @@ class Rig(Running):
         self._direct.append(await endpoints.connect(endpoints.primary, collation))
         return self._direct[-1]
 
+    async def value_on_primary(self, expression: str) -> bytes | None:
+        """Return the value of `SELECT expression` on the primary, and show that in a finding."""
+        value = await self.tables.primary.value(expression)
+        shown = spelling.of_cell(value)
+        self.transcript.add_remark(f"directly on the primary, SELECT {expression} gives {shown}")
+        return value
+
     async def leave(self, *clients: Client) -> None:
         """Disconnect clients abruptly, and wait for the proxy to notice."""
         for client in clients:
@@ -245,7 +259,7 @@ class Rig(Running):
         # A failure is left to the checks, which know its step.
         with contextlib.suppress(Violation), self.case(0, self.place):
             crowd = crowds.serve(self, PROBED_CLIENTS, crowds.TRANSACTION, quiet_s=PROBE_QUIET_S)
-            served = self.run(crowd)
+            served = len(self.run(crowd))
             self._probed = served if served < PROBED_CLIENTS else 0
         self.close()
 
@@ -257,15 +271,15 @@ class Rig(Running):
         client = await self.stand.endpoints.connect(self.stand.endpoints.proxy, collation)
         client.transcript, client.latest = self.transcript, login
         # Some proxies accept any login, and take a server connection for the first statement.
-        if not first and self.server is not None and 0 < self.capacity <= self._others() + 1:
-            first = crowds.READ
+        may_be_full = self.server is not None and 0 < self.capacity <= self._others() + 1
         try:
-            for statement in first:
+            for statement in first or (crowds.READ if may_be_full else ()):
                 await client.rows(statement)
         except BaseException:
             client.line.abort()
             raise
-        client.latest = login
+        if not first:
+            client.latest = login
         return client
 
     def _is_turned_away(self, error: Exception, waited_s: float) -> bool:
@@ -289,7 +303,9 @@ class Rig(Running):
         elif isinstance(error, NoRowError):
             blamed = next(reversed(self.transcript.entries), None)
         named = failures.of_error(error, blamed, self.place) or error
-        return self.with_evidence(named) if isinstance(named, Violation) else named
+        if not isinstance(named, Violation):
+            return named
+        return self.with_evidence(named).with_traceback(None)  # it has only the event loop's frames
 
     def _longest_waiting(self) -> Entry | None:
         """Return the entry to blame for a hang. A login also waits for its first statements."""

@@ -230,7 +230,8 @@ def _judge(
     client: Client, answer: Answer, marker: str, rows: tuple[Row, ...], *, is_harmed: bool
 ) -> None:
     text = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
-    if set(_MARKER.findall(text)) - {marker}:
+    is_foreign = bool(set(_MARKER.findall(text)) - {marker})
+    if is_foreign:
         problem = "a client gets the reply to another query"
     elif not (is_harmed and answer.error) and (answer.rows != rows or marker not in text):
         problem = "a reply is not what the server sent"
@@ -241,4 +242,5 @@ def _judge(
     violation = Violation(
         problem, marker, check="stream", expected=rows, actual=actual, facts=facts
     )
-    raise failures.at_step(violation, client.latest.step)
+    # The query that receives a stray reply has nothing to do with its cause.
+    raise violation if is_foreign else failures.at_step(violation, client.latest.step)

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Awaitable, Callable, Iterable
 from typing import NamedTuple
 
-from fuzzfarm.targets.mysql_proxy.failures import Evidence
+from fuzzfarm.targets.mysql_proxy.failures import Evidence, evidence_of
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import remarks, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 
@@ -21,6 +21,8 @@ class Part(NamedTuple):
     """The check and the scenario, as crash keys name them."""
     work: Callable[[], Awaitable[str]]
     """A function that returns the measurements, which may be empty, or raises Violation."""
+    cause: str = ""
+    """The phrase by which its failures are grouped, in place of the step that shows them."""
 
 
 def run(rig: Rig, pool: int, parts: Iterable[Part]) -> str:
@@ -47,8 +49,9 @@ def _run_part(rig: Rig, pool: int, part: Part) -> str:
                 return rig.run(on_new_tables())
         except Undecided as nothing:
             remarks.remark(str(nothing))  # the second attempt decides the result
-        except ServerFailure as failure:
-            failure.is_separable = True  # the next part starts the proxy again
+        except Violation as failure:
+            failure.is_separable = True  # even after a death, the next part has a new proxy
+            failure.facts = dataclasses.replace(evidence_of(failure), cause=part.cause)
             raise
     raise MissingError("MariaDB was killed or frozen twice in one scenario; find what stops it")
 

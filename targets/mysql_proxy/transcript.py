@@ -11,6 +11,7 @@ from fuzzfarm.targets.mysql.reference.results import ResultSet, Row, ServerError
 from fuzzfarm.targets.mysql_proxy import line as wire
 
 LOGIN: Final = "the login"
+_LOGS_IN: Final = "logs in"
 KEPT_BYTES: Final = 600
 """The number of leading bytes of a command that are recorded."""
 KEPT_ENTRIES: Final = 500
@@ -90,8 +91,13 @@ class Entry:
 
     @property
     def is_plain_login(self) -> bool:
-        """Whether this is a login that has succeeded."""
-        return self.label == LOGIN and isinstance(self.outcome, Answer)
+        """Whether this is a login with the usual settings that has succeeded."""
+        return self.action == _LOGS_IN and isinstance(self.outcome, Answer)
+
+    @property
+    def is_unread(self) -> bool:
+        """Whether this is a query whose reply the client has not read to its end."""
+        return self.command[:1] == wire.QUERY and not isinstance(self.outcome, Answer | Exception)
 
     @property
     def error(self) -> Exception | None:
@@ -124,7 +130,7 @@ class Transcript:
     def add_login(self) -> Entry:
         """Append the login of a new client, which is still waiting, and return it."""
         self.clients += 1
-        return self.add(Entry(self.clients, action="logs in", label=LOGIN, is_waiting=True))
+        return self.add(Entry(self.clients, action=_LOGS_IN, label=LOGIN, is_waiting=True))
 
     def waiting(self) -> list[Entry]:
         """Return the entries that have not ended."""

@@ -19,6 +19,7 @@ FLAGS: Final = {
     wire.NO_ESCAPES: "backslashes",
 }
 """The status flags that clients depend on."""
+_VALUE: Final = "another value of "
 
 
 class Extent(enum.Enum):
@@ -57,16 +58,18 @@ def violation_of(difference: Difference, blamed: Entry, direct: Answer, text: st
     wording = re.sub(
         r"^other ", "different ", re.sub(r"^another ", "a different ", difference.what)
     )
-    expected = difference.expected or spelling.of_outcome(direct)
+    expected = difference.expected or spelling.of_outcome(direct) or "success"
+    column = difference.what.removeprefix(_VALUE) if difference.extent is Extent.VALUE else ""
     violation = Violation(
-        f"session: the proxy returns {wording}",
+        f"the proxy returns {wording}",
         text[:200],
+        check="session",
         key=f"session: {difference.what}",
         expected=difference.direct,
         actual=difference.proxied,
-        facts=failures.Evidence(f"{expected}, as on a direct connection", blamed),
+        facts=failures.Evidence(f"{expected}, as on a direct connection", blamed, column=column),
     )
-    if difference.extent is Extent.VALUE and blamed.command[:1] == wire.QUERY:
+    if column and blamed.command[:1] == wire.QUERY:
         return violation
     return failures.at_step(violation, blamed.step)
 
@@ -89,7 +92,7 @@ def _of_result(one: ResultSet, other: ResultSet) -> Iterator[Difference]:
             if cell != expected and field.name != b"server":
                 name = field.name.decode("utf-8", "replace")
                 words = f"{name} = {spelling.of_cell(expected)} and not {spelling.of_cell(cell)}"
-                yield Difference(f"another value of {name}", cell, expected, Extent.VALUE, words)
+                yield Difference(_VALUE + name, cell, expected, Extent.VALUE, words)
     types = [[field.type for field in result.fields] for result in (one, other)]
     yield _detail("other types", "the column types", types[0], types[1])
     yield _detail("another id of the new row", "the insert ID", one.insert_id, other.insert_id)

@@ -48,6 +48,8 @@ class Course:
         if self._has_begun:
             self._attempt(self._rig.end)
         self._rig.end()
+        if self.failures:
+            self._rig.close()  # the next test case must not inherit what has gone wrong
 
     def chosen_failure(self) -> Violation | None:
         """Return the failure that the test case stands for.

@@ -11,12 +11,26 @@ from typing import Final
 SERVER: Final = "CAST(@@server_id AS CHAR) AS server"
 """A first column that identifies the server that answered. It is excluded from the comparison."""
 ROWS: Final = f"SELECT {SERVER}, t.* FROM {{t}} t ORDER BY id"
-SETTINGS_SEEN: Final = (
-    "SELECT DATABASE() AS `schema`, @@autocommit, @@time_zone, @@sql_mode, @@lc_time_names, "
-    "@@{isolation} AS isolation, @@div_precision_increment, @@group_concat_max_len, "
-    "@@max_sort_length, @@character_set_client, @@character_set_results, @@collation_connection, "
-    "UNIX_TIMESTAMP() < 1500000000 AS timestamp, LAST_INSERT_ID()"
-)
+SETTING_COLUMNS: Final = {
+    "schema": "DATABASE() AS `schema`",
+    **{name: name for name in ("@@autocommit", "@@time_zone", "@@sql_mode", "@@lc_time_names")},
+    "isolation": "@@{isolation} AS isolation",
+    **{
+        f"@@{name}": f"@@{name}"
+        for name in (
+            "div_precision_increment",
+            "group_concat_max_len",
+            "max_sort_length",
+            "character_set_client",
+            "character_set_results",
+            "collation_connection",
+        )
+    },
+    "timestamp": "UNIX_TIMESTAMP() < 1500000000 AS timestamp",
+    "LAST_INSERT_ID()": "LAST_INSERT_ID()",
+}
+"""The expressions that show a session's settings, by the names of their columns."""
+SETTINGS_SEEN: Final = f"SELECT {', '.join(SETTING_COLUMNS.values())}"
 STATE_SEEN: Final = (
     "SELECT @a, @b",
     "SELECT * FROM {t}_temporary",

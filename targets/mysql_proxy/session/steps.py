@@ -288,10 +288,12 @@ def machine(rig: Rig) -> type[Sessions]:
     return type("Sessions", (Sessions,), {"rig": rig})
 
 
-def replay(rig: Rig, steps: Sequence[Taken], kept: Container[int] | None) -> list[Violation]:
-    """Take steps with only the queries at the `kept` positions, and return all failures."""
+def replay(
+    rig: Rig, steps: Sequence[Taken], kept: Container[int] | None = None, column: str = ""
+) -> list[Violation]:
+    """Take steps, and return all failures. See `Shared` for the ways to leave parts out."""
     sessions = machine(rig)()
-    sessions.clients.shared.kept = kept
+    sessions.clients.shared.kept, sessions.clients.shared.column = kept, column
     for name, drawn in steps:
         if sessions.course.restarts:
             break

@@ -49,9 +49,16 @@ class Shared:
     differences: list[Violation] = dataclasses.field(default_factory=list)
     """The failures after which the comparison could go on."""
     statements: int = 0
-    """The number of queries so far."""
+    """The number of statements so far."""
     kept: Container[int] | None = None
-    """The positions of the only queries to send, while a failure is reduced."""
+    """The positions of the only statements to send, while a failure is reduced."""
+    column: str = ""
+    """The only column of `SETTINGS_SEEN` to ask for, while a failure is reduced."""
+
+    def skips_next(self) -> bool:
+        """Count a statement, and return whether a reduction leaves it out."""
+        self.statements += 1
+        return self.kept is not None and self.statements - 1 not in self.kept
 
 
 class Twins:
@@ -87,14 +94,14 @@ class Twins:
 
     def spelled(self, text: str, side: int = 0) -> str:
         """Return a statement with its placeholders filled in for one side."""
+        if text == answer.SETTINGS_SEEN and self._shared.column in answer.SETTING_COLUMNS:
+            text = f"SELECT {answer.SETTING_COLUMNS[self._shared.column]}"
         return text.format_map(self._names[side])
 
     async def send(self, *texts: str) -> None:
         """Send each statement as a query on both sides, and compare the replies."""
-        shared = self._shared
         for text in texts:
-            shared.statements += 1
-            if shared.kept is not None and shared.statements - 1 not in shared.kept:
+            if self._shared.skips_next():
                 continue
             self._may_be_bound |= text not in _MOVABLE
             await self._both(text, [wire.QUERY + self.spelled(text, n).encode() for n in (0, 1)])
@@ -115,6 +122,8 @@ class Twins:
 
     async def prepare(self, text: str) -> Prepared | None:
         """Prepare a statement on both sides. Return None if it is rejected."""
+        if self._shared.skips_next():
+            return None
         numbers, answers = [], []
         self._may_be_bound = True
         self._has_only_read &= text == answer.ROWS
@@ -144,6 +153,8 @@ class Twins:
             value = b"" if statement.has_data else b"\x0212"
             return write_execute(number, ()) + b"\0" + types + value
 
+        if self._shared.skips_next():
+            return
         await self._of(statement, statement.text, command)
         statement.has_types, statement.has_data = True, False
 
