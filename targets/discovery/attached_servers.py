@@ -22,14 +22,30 @@ from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, TABLE, ServerS
 
 def entries(start: pathlib.Path | None = None) -> dict[str, ServerSettings]:
     """Return the servers of the project around `start`. Raise FarmError for a malformed entry."""
+    found = (entry for table in _tables(start) for entry in _read(*table))
+    return {entry.name: entry for entry in found}
+
+
+def of_target(target: str) -> list[ServerSettings]:
+    """Return the servers of one target. Raise FarmError only for a malformed entry of its own."""
+    found: list[ServerSettings] = []
+    for file, name, table in _tables(None):
+        try:
+            found += (entry for entry in _read(file, name, table) if entry.target == target)
+        except FarmError:
+            if isinstance(table, Mapping) and table.get("target") == target:
+                raise
+    return found
+
+
+def _tables(start: pathlib.Path | None) -> list[tuple[pathlib.Path, str, Any]]:
+    """Return the file, the name and the unread table of each server."""
     project = find_project(start or pathlib.Path.cwd())
     if project is None:
-        return {}
+        return []
     file, table = project
     mistake = f"{file}: {TABLE} must be a table: write [{TABLE}.NAME]"
-    servers = as_table(table.get("servers", {}), mistake)
-    found = (it for name, table_value in servers.items() for it in _read(file, name, table_value))
-    return {entry.name: entry for entry in found}
+    return [(file, *item) for item in as_table(table.get("servers", {}), mistake).items()]
 
 
 def port_for(name: str, target: str) -> ServerSettings | None:

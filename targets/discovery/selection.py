@@ -7,7 +7,7 @@ import difflib
 import fnmatch
 import pathlib
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.targets.discovery import (
@@ -18,7 +18,7 @@ from fuzzfarm.targets.discovery import (
     server_subjects,
 )
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
-from fuzzfarm.targets.discovery.registry import SETTINGS_FILE, Found, Mistake, Registry
+from fuzzfarm.targets.discovery.registry import SETTINGS_FILE, Found, Mistake, Registry, discover
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.user_code import split_options
@@ -192,35 +192,95 @@ def _with_defaults(
 ) -> list[Selected] | None:
     """Return the jobs of a pattern without a subject, or None if the settings do not affect it.
 
-    A check that applies to none of a target's default subjects keeps its usual one, unless the
-    settings have a mistake: the reference must not stand in for the user's code.
+    The reference never stands in for a subject or a server that the project has declared. Raise
+    FarmError if the pattern selects nothing for that reason.
     """
     try:
         entries = default_subjects.entries()
         lost = lost_subjects.find()
+        servers = {found.name: attached_servers.of_target(found.name) for found in targets}
     except FarmError:
         if any(broken.name == SETTINGS_FILE for broken in registry.broken):
             return None  # the registry reports the unreadable file, and built-in targets still run
         raise
-    if not any(entries.get(found.name) or _lost_by(found, lost, ()) for found in targets):
+    if not any(
+        entries.get(found.name) or servers[found.name] or _lost_by(found, lost, ())
+        for found in targets
+    ):
         return None
     selected = []
     has_mistakes = False
+    refusal = ""
     for found in targets:
         of_target = entries.get(found.name, [])
         own, mistakes = _of_entries(of_target, found, registry, pattern)
         mistakes += _lost_by(found, lost, of_target)
+        if not (own or mistakes):
+            own, mistakes = _of_entries(_started(servers[found.name]), found, registry, pattern)
         for mistake in mistakes:
             registry.report(mistake)
             has_mistakes = True
         selected += own
-        if not (own or mistakes):
-            for name, check in found.target.checks.items():
-                if _is_wanted(pattern, name, check):
-                    selected += _on_subjects(pattern, found, name, check)
+        if own or mistakes:
+            continue
+        if of_target or servers[found.name]:
+            refusal = refusal or _refusal(pattern, found, of_target, servers[found.name], registry)
+        else:
+            selected += _on_usual_subjects(pattern, found)
     if selected or has_mistakes:
         return selected
+    if refusal:
+        raise FarmError(refusal)
     return None
+
+
+def _started(servers: Iterable[ServerSettings]) -> list[default_subjects.Entry]:
+    """Return the servers that run without being named, because the farm starts them itself."""
+    return [
+        default_subjects.Entry(server.name, {}, f"[{TABLE}.{server.name}]")
+        for server in servers
+        if not server.address
+    ]
+
+
+def _on_usual_subjects(pattern: Pattern, found: Found) -> list[Selected]:
+    checks = found.target.checks.items()
+    wanted = ((name, check) for name, check in checks if _is_wanted(pattern, name, check))
+    return [item for name, check in wanted for item in _on_subjects(pattern, found, name, check)]
+
+
+def _refusal(
+    pattern: Pattern,
+    found: Found,
+    entries: Sequence[default_subjects.Entry],
+    servers: Sequence[ServerSettings],
+    registry: Registry,
+) -> str:
+    """Return why a pattern cannot test the declared subjects, or "" if it matches no check."""
+    names = [
+        name for name, check in found.target.checks.items() if _is_wanted(pattern, name, check)
+    ]
+    if not names:
+        return ""
+    asked = found.name if pattern.check is None else f"{found.name}:{pattern.check}"
+    usual = _on_usual_subjects(pattern, found)
+    other = f"; {asked}@{usual[0].subject_name} tests none of your code" if usual else ""
+    if running := [server.name for server in servers if server.address]:
+        return (
+            f"{asked}: a server that you start yourself runs only if you name it: "
+            f"select {asked}@{running[0]}{other}"
+        )
+    entry = (*entries, *_started(servers))[0]
+    jobs = _expand(_whole(entry, found, suites=True), registry)
+    reason = jobs[0].subject.without_checks.get(names[0])
+    if reason is None:
+        reason = f"its checks are {', '.join(job.check_name for job in jobs)}"
+    return f"{asked} cannot test {split_options(entry.subject)[0]}: {reason}{other}"
+
+
+def _whole(entry: default_subjects.Entry, found: Found, *, suites: bool) -> Pattern:
+    """Return the pattern for all checks of a default subject."""
+    return dataclasses.replace(parse(f"{found.name}@{entry.subject}"), suites=suites)
 
 
 def _lost_by(
@@ -255,7 +315,7 @@ def _of(
 ) -> list[Selected]:
     """Return the jobs of one default subject whose checks the pattern matches."""
     try:
-        whole = dataclasses.replace(parse(f"{found.name}@{entry.subject}"), suites=pattern.suites)
+        whole = _whole(entry, found, suites=pattern.suites)
         items = _expand(whole, registry)  # this also reports a mistake in the entry
     except FarmError as error:
         if str(error).startswith(entry.where):
@@ -312,6 +372,8 @@ def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pa
     if entry is None:
         return pattern
     where = f"[{TABLE}.{entry.name}]"
+    if entry.target not in registry.found:  # a run loads only the targets that it has selected
+        registry = discover(names=[entry.target])
     known = {*registry.found, *(broken.name for broken in registry.broken)}
     server_subjects.require_target(entry, known)
     # An entry is the consent to write to a running server, but only for its own target.
@@ -427,9 +489,10 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
     )
     is_named = pattern.check == check_name
     chosen = [item for item in items if is_named or check_name not in item.subject.by_name]
-    if is_named and any(check_name in item.subject.without_checks for item in chosen):
-        raise FarmError(f"{pattern.text!r}: only Python code can be tested for {check_name}")
-    return chosen
+    for item in chosen if is_named else ():
+        if reason := item.subject.without_checks.get(check_name):
+            raise FarmError(f"{pattern.text!r}: {reason}")
+    return [item for item in chosen if check_name not in item.subject.without_checks]
 
 
 def resolved(

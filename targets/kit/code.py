@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import contextlib
 import dis
 import inspect
 import pkgutil
@@ -191,6 +192,11 @@ class Code:
             f"The target takes {'; or '.join(shapes)}. For any other shape, `fuzz new {target}` "
             "writes an adapter"
         )
+
+    def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
+        """Return the context of a call that has a time limit. In Python, an overrun is a hang."""
+        del seconds
+        return contextlib.nullcontext()
 
     def expect_stream(self, chunks: Sequence[bytes]) -> None:
         """Announce that a new object is about to get these chunks. Python code needs no notice."""

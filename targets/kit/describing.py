@@ -41,6 +41,14 @@ _METHODS: Final = "methods"
 
 def describe(subject: Subject, argument: str) -> Subject:
     """Complete a target's `code` subject. Raise FarmError for a wrong name or declaration."""
+    found = _described(subject, argument)
+    if subject.unfit_checks is None:
+        return found
+    unfit = load(subject.unfit_checks)(found.described)
+    return dataclasses.replace(found, without_checks={**found.without_checks, **unfit})
+
+
+def _described(subject: Subject, argument: str) -> Subject:
     text, options = user_code.split_options(argument)
     if entry_of_program := default_subjects.program_named(subject.of_target, text):
         return _of_program(subject, entry_of_program, options)
@@ -133,7 +141,10 @@ def _of_program(
         describe=None,
         described=facts,
         by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
-        without_checks=tuple(features.only_for_python(declared)),
+        without_checks={
+            key: f"only Python code can be tested for {key}"
+            for key in features.only_for_python(declared)
+        },
     )
 
 

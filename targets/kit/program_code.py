@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import sys
 import types
@@ -70,6 +71,10 @@ class ProgramCode(Code):
         if self.interface.is_object:
             return f"See the operations of a {self.interface.name} in {languages.PAGE}"
         return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
+
+    def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
+        """Return the context in which a call may take this much longer, and else raises Overrun."""
+        return self.program.limited_to(seconds)
 
     def expect_stream(self, chunks: Sequence[bytes]) -> None:
         """Send all chunks in one request, which spares a round trip for each."""

@@ -175,8 +175,10 @@ class Subject:
     """The name of the target, if the subject is a function or class that the user names."""
     by_name: tuple[str, ...] = ()
     """The checks that run on this subject only if a selection names them."""
-    without_checks: tuple[str, ...] = ()
-    """The checks and the features that cannot test this subject, because it is a program."""
+    without_checks: Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    """The checks and the features that cannot test this subject, each with the reason."""
+    unfit_checks: Reference | None = None
+    """A reference to a function that returns more of those, given the user's described code."""
     reserves_memory: bool = False
     """The default of `Described.reserves_memory` for the user's code."""
     examples: Reference | None = None

@@ -17,6 +17,10 @@ class Hang(BaseException):
     """The exception that the watchdog raises when an execution exceeds its time limit."""
 
 
+class Overrun(Exception):
+    """A program has not kept the time limit that a check has given it."""
+
+
 class Violation(AssertionError):
     """The exception that a check raises when a property of its subject does not hold.
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+
 from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Subject, Target, code_subject
 from fuzzfarm.targets.wasm.reference.faults import FAULTS
 
@@ -43,8 +45,14 @@ TARGET = Target(
             requires=("pywasm>=0.4.1",),
             pins={"<2": ("numpy>=1.23",)},
         ),
-        CODE: code_subject(
-            "wasm", "your loader: load(bytes)", reserves_memory=True, has_examples=True
+        CODE: dataclasses.replace(
+            code_subject(
+                "wasm",
+                "your loader, load(bytes), or runtime, run(module, milliseconds, memory_bytes)",
+                reserves_memory=True,
+                has_examples=True,
+            ),
+            unfit_checks="fuzzfarm.targets.wasm.subjects.runtime:unfit_checks",
         ),
     },
     checks={
@@ -73,9 +81,15 @@ TARGET = Target(
         "limits": Fuzz(
             check="fuzzfarm.targets.wasm.checks.limits:check",
             summary="limits on fuel, memory, tables, stack and time stop a hostile module",
-            subjects=("reference", "wasmtime"),
+            subjects=("reference", "wasmtime", CODE),
             grammar="fuzzfarm.targets.wasm.inputs.grammar:HOSTILE",
             memory_mib=MEMORY_MIB,
+            for_code=Fuzz(
+                check="fuzzfarm.targets.wasm.checks.runtime_limits:check",
+                summary="limits on time and memory stop a hostile module, and others still run",
+                grammar="fuzzfarm.targets.wasm.inputs.grammar:SINGLE_MINDED",
+                rarely_blurred=True,
+            ),
         ),
     },
     faults=FAULTS,

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit import caveats
+from fuzzfarm.targets.toolkit.oracles import Overrun
 from fuzzfarm.targets.toolkit.program import (
     bubbles,
     errors,
@@ -71,6 +73,8 @@ class Program:
         """The operations that have had a well-formed reply."""
         self._stacks = KnownStacks()
         self._slowest_s = 0.0
+        self._own_limit_s: float | None = None
+        self._has_overrun = False
         self._unweighed = 0
         self._latest_ms = 0
         self._simulation: object = None
@@ -161,6 +165,23 @@ class Program:
             raise errors.rejection_class(kind)(reply.value)
         return reply.value
 
+    @contextlib.contextmanager
+    def limited_to(self, seconds: float) -> Iterator[None]:
+        """Give each call further time, and raise Overrun for a hang, whose stack is not needed."""
+        connection = self._running()
+        self._own_limit_s = seconds
+        connection.needs_stack_of_hang = False
+        try:
+            yield
+        except ProgramCrash as crash:
+            if crash.cause is not Cause.HANG:
+                raise
+            self._has_overrun = True
+            raise Overrun from None
+        finally:
+            self._own_limit_s = None
+            connection.needs_stack_of_hang = True
+
     def replay(self, requests: Sequence[Request]) -> list[Exchange]:
         """Send requests to a new run of the program. Raise ProgramCrash if one has no reply."""
         self._running().stop()
@@ -184,6 +205,9 @@ class Program:
 
     def _limit_s(self) -> float:
         """Return the time limit of a call. Waiting for each repeat of a hang would end a search."""
+        if self._own_limit_s is not None:
+            slack_s = self._early_s() if self._has_overrun else self.settings.call_seconds
+            return self._own_limit_s + slack_s
         if not self._hangs:
             return self.settings.call_seconds
         return self._early_s()
@@ -196,6 +220,8 @@ class Program:
         assert self._connection is not None, "it has had the crash"
         if crash.cause is not Cause.DIED and not crash.cause.is_limit:
             return  # the call had ended, so no stack shows it
+        if crash.cause is Cause.HANG and self._own_limit_s is not None:
+            return
         if self._is_due_to_clock(crash):
             self.mistake = MissingError(f"{self.settings.subject} {bubbles.OBSTACLE}")
             raise self.mistake from None

@@ -77,6 +77,7 @@ class Connection:
         """Whether the running program reports a crash without symbols."""
         self.filling_s = FILLING_PATIENCE * settings.call_seconds
         """The time for which one call may keep filling the memory."""
+        self.needs_stack_of_hang = True
         self.variables: Mapping[str, str] = {}
         """Further environment variables for the next start."""
 
@@ -236,7 +237,7 @@ class Connection:
             if self.used_s >= self.filling_s + extra_s:
                 raise ProgramCrash(Cause.MEMORY, self._stack())
         elif self.used_s >= limit_s + extra_s:
-            raise ProgramCrash(Cause.HANG, self._stack())
+            raise ProgramCrash(Cause.HANG, self._stack() if self.needs_stack_of_hang else "")
 
     def _death(self) -> Exception:
         self._await_exit()

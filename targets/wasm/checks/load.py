@@ -10,6 +10,8 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Final, cast
 
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.contracts import learned
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import contents, rules, spellings
@@ -29,6 +31,7 @@ from fuzzfarm.targets.wasm.interface import (
 from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode
 from fuzzfarm.targets.wasm.reference.reader import Reader
 from fuzzfarm.targets.wasm.reference.validator import Checked, validate
+from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 MODEST_PAGES: Final = 16
 MODEST_ELEMENTS: Final = 1000
@@ -50,6 +53,8 @@ def verdict(data: bytes) -> Checked | str | None:
 
 def check(data: bytes, subject: ModuleLoader) -> None:
     """Raise Violation for a wrong verdict or a broken contract. Undocumented errors propagate."""
+    if isinstance(subject, OwnRuntime):  # its source has not shown that
+        raise FarmError(f'{subject.code.name} runs modules: declare shape = "{learned().shape}"')
     expected = verdict(data)
     if (require_contract := getattr(subject, "require_contract", None)) is not None:
         require_contract(data, expected)

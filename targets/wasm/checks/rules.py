@@ -1,4 +1,4 @@
-"""The rules for every loader of modules."""
+"""The rules for every loader of modules, and for the user's runtime."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 _SPECIFICATION: Final = "the WebAssembly core specification"
+_INTERFACE: Final = "the interface of the target"
 
 HEADER: Final = Rule(
     "header",
@@ -36,7 +37,7 @@ SPELLINGS: Final = Rule(
 ENDS: Final = Rule(
     "ends",
     "A loader that returns an iterator comes to an end.",
-    "the interface of the target",
+    _INTERFACE,
     Severity.RESOURCES,
 )
 REJECTS: Final = Rule(
@@ -57,6 +58,24 @@ DISTINGUISHES: Final = Rule(
     "Examples that differ in one type, flag or mode give different results.",
     _SPECIFICATION,
     needs=("distinguishes",),
+)
+TIME_LIMIT: Final = Rule(
+    "time-limit",
+    "A runtime stops a module soon after its time limit.",
+    _INTERFACE,
+    Severity.RESOURCES,
+)
+MEMORY_LIMIT: Final = Rule(
+    "memory-limit",
+    "A runtime gives a module no more memory than its limit.",
+    _INTERFACE,
+    Severity.RESOURCES,
+)
+REPORTS_TRAPS: Final = Rule(
+    "reports-traps", "A runtime reports an error for a module that traps or is stopped.", _INTERFACE
+)
+RECOVERS: Final = Rule(
+    "recovers", "A runtime runs a module within the limits, also after a hostile one.", _INTERFACE
 )
 
 

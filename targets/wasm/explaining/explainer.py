@@ -14,17 +14,20 @@ from fuzzfarm.targets.toolkit.explanations import (
 from fuzzfarm.targets.wasm.checks import engine_rules
 from fuzzfarm.targets.wasm.checks.expectations import RejectsFlaw
 from fuzzfarm.targets.wasm.checks.load import is_modest, verdict
-from fuzzfarm.targets.wasm.explaining import engines, loader
+from fuzzfarm.targets.wasm.explaining import engines, loader, runtime
 from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import Features
 from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 _USUAL: Final = Features(max_bytes=64 * 1024)
 
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify a module with the reference. One of a later proposal counts as malformed."""
+    if isinstance(failed.subject, OwnRuntime):  # hostile modules are what its limits are for
+        return Assessment(InputClass.VALID)
     found = verdict(failed.data)
     violation = failed.violation
     input_class = InputClass.MALFORMED
@@ -44,6 +47,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     subject = failed.subject
     if isinstance(subject, OwnLoader):
         return loader.explain(failed, subject)
+    if isinstance(subject, OwnRuntime):
+        return runtime.explain(failed, subject)
     if subject.name in (engines.WASMTIME, engines.PYWASM):
         return engines.explain(failed, subject)
     return None

@@ -28,6 +28,7 @@ from fuzzfarm.targets.wasm.inputs.assembly import SECTION_IDS, WITH_SECTION, joi
 from fuzzfarm.targets.wasm.reference.decoder import sections
 from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.code import SAMPLES, STREAM_SHAPE, OwnLoader
+from fuzzfarm.targets.wasm.subjects.runtime import is_runtime
 
 _CUSTOM_ID: Final = SECTION_IDS["custom"]
 
@@ -58,8 +59,10 @@ def explain(failed: FailedCase, loader: OwnLoader) -> Explanation:
     return _for_accident(data, failed.error, calls)
 
 
-def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation:
+def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
     """Return the call for the module that exports one empty function."""
+    if is_runtime(code):
+        return None
     loader = OwnLoader(code, io.BytesIO if broken.shape == STREAM_SHAPE else bytes)
     results: list[object] = []
     same_failure.error_of(lambda: results.append(loader.load(SAMPLES[0])))

@@ -7,8 +7,11 @@ therefore keeps its stored crashes from replaying.
 from __future__ import annotations
 
 import functools
+import random
 from collections.abc import Iterator
 
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.wasm.inputs import hostile
 from fuzzfarm.targets.wasm.inputs.assembly import (
     DROP,
     END,
@@ -26,8 +29,11 @@ from fuzzfarm.targets.wasm.inputs.planted import planted
 
 
 @functools.cache
-def examples(_check: str = "load") -> tuple[bytes, ...]:
-    """Return the valid and the invalid examples."""
+def examples(check: str = "load") -> tuple[bytes, ...]:
+    """Return the valid and the invalid examples, or hostile ones for the check `limits`."""
+    if check == "limits":
+        draw = drawing.from_random(random.Random(0))
+        return tuple(dict.fromkeys(hostile.build_single(draw) for _ in range(80)))
     return (*valid_examples(), *_wrong_headers(), *flaws())
 
 

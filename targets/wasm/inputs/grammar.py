@@ -64,6 +64,14 @@ def mutate_hostile(data: bytes, max_size: int, random: randomness.Random) -> byt
     return made if len(made) <= max_size else made[:max_size]
 
 
+def mutate_single(data: bytes, max_size: int, random: randomness.Random) -> bytes:
+    """Return a new module that exceeds one limit, or now and then any other hostile one."""
+    draw = drawing.from_random(random)
+    if draw.chance(0.1):
+        return mutate_hostile(data, max_size, random)
+    return hostile.build_single(draw)[:max_size]
+
+
 def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     """Mutate like `mutate`, and usually introduce one error."""
     draw = drawing.from_random(random)
@@ -270,5 +278,7 @@ EMBEDDED: Final = Grammar(generator.embedded, tokens=tokens, change=mutate_embed
 """The grammar of modules with many exports."""
 HOSTILE: Final = Grammar(hostile.build, tokens=tokens, change=mutate_hostile)
 """The grammar of modules that exceed resource limits."""
+SINGLE_MINDED: Final = Grammar(hostile.build_single, tokens=tokens, change=mutate_single)
+"""The grammar of such modules that exceed only one limit."""
 LOADED: Final = Grammar(_loaded, tokens=tokens, change=mutate_loaded)
 """The grammar of modules of which half contain one error."""

@@ -57,6 +57,29 @@ def build(draw: Draw) -> bytes:
     return encode(module)
 
 
+def build_single(draw: Draw, *, may_be_slow: bool = True) -> bytes:
+    """Generate a module with one such function, and without the proposals that it does not use."""
+    kind = draw.choice([kind for kind in _KINDS if may_be_slow or kind not in _SLOW])
+    signature, code = kind(draw, 0)
+    module = Module(types=[Signature(), Signature("", "i"), Signature("i", "i")])
+    del module.types[signature + 1 :]
+    module.memories.append(Limits(draw.choice(PAGES[:8]) if draw.chance(0.1) else 1))
+    opcodes = {opcode for opcode, *_ in code}
+    if opcodes & {CODES["table.grow"], CODES["table.size"], CODES["call_indirect"]}:
+        module.tables.append(Table("r", Limits(1)))
+        module.elements.append(Element("active", "r", ((0xD2, 0),), 0, (INT, 0)))
+    if kind is _grow_table:
+        code.insert(0, (0xD0, "r"))
+    code = [(*item[:2], 0) if item[0] == CODES["call_indirect"] else item for item in code]
+    module.functions.append(signature)
+    module.bodies.append(Body(((2, "i"),), (*code, (END,))))
+    if signature == 0 and draw.chance(0.25):
+        module.start = 0
+    else:
+        module.exports.append(Export("f", FUNCTION, 0))
+    return encode(module)
+
+
 def _spin(draw: Draw, _index: int) -> tuple[int, Code]:
     work: Code = [(GET, 0), (INT, draw.integer(0, 9)), (CODES["i32.add"],), (SET, 0)]
     return 0, [(LOOP, ""), *work[: 4 * draw.integer(0, 1)], (BR, 0), (END,)]
@@ -108,6 +131,7 @@ def _sizes(_draw: Draw, _index: int) -> tuple[int, Code]:
 
 _KINDS: Final = (_spin, _count, _recurse, _tail, _grow, _grow, _grow_much, _grow_table, _touch,
                  _sizes)  # fmt: skip
+_SLOW: Final = (_spin, _count, _recurse, _tail, _grow_much, _grow_table)
 
 
 def generate(rng: random.Random) -> bytes:

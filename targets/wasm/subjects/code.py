@@ -20,10 +20,13 @@ from fuzzfarm.targets.wasm.checks.expectations import Ends
 from fuzzfarm.targets.wasm.checks.rules import ENDS, count_valid_module
 from fuzzfarm.targets.wasm.inputs.module import HEADER
 from fuzzfarm.targets.wasm.interface import Content, Features, Trait
+from fuzzfarm.targets.wasm.subjects import runtime
 from fuzzfarm.targets.wasm.subjects.code_results import MOST_PARTS, content_of
+from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 SHAPES: Final = (
     "load(bytes) or load(stream), which raises an error or returns a false value to reject",
+    f"{runtime.SHAPE}, which does so if the module fails",
 )
 STREAM_SHAPE: Final = "load(stream)"
 SAMPLES: Final = (
@@ -164,8 +167,10 @@ def _is_policy(result: object) -> bool:
 
 
 @adapter("wasm", SHAPES)
-def adapt(sampler: Sampler) -> OwnLoader:
-    """Return the user's loader as a subject."""
+def adapt(sampler: Sampler) -> OwnLoader | OwnRuntime:
+    """Return the user's loader or runtime as a subject."""
+    if runtime.is_runtime(sampler.code):
+        return OwnRuntime(sampler)
     # Only the first counts, because a loader that rejects everything fits both shapes.
     loader = sampler.choose(itertools.islice(_fitting(sampler), 1), sampler.code.missing_method())
     loader.hold_to_contract(sampler)

@@ -18,6 +18,7 @@ from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import ALL, MVP, PROPOSALS, SECTIONS, Features, ModuleLoader
 from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 _CHECKS: Final = ("load",)
 _SCREENING_S: Final = 2.5
@@ -37,7 +38,9 @@ def _broad_features() -> Iterator[Trial]:
         yield Trial("accepts", [part], _CHECKS, using[part], cost=1 if part == MVP else 4)
 
 
-def _features(loader: OwnLoader) -> Iterator[Trial]:
+def _features(loader: OwnLoader | OwnRuntime) -> Iterator[Trial]:
+    if isinstance(loader, OwnRuntime):
+        return
     # The words come first, because each trial may use an equal share of the remaining time.
     yield from _words(loader)
     yield from _broad_features()
@@ -83,6 +86,8 @@ def _passing(loader: OwnLoader, key: str, word: str, modules: Iterable[bytes]) -
 
 
 def _valid_inputs(loader: ModuleLoader, inputs: Iterable[bytes]) -> Iterator[bytes]:
+    if isinstance(loader, OwnRuntime):
+        return
     declared = loader.declared
     # A loader may support only a part of a proposal, which `accepts` cannot express.
     yield from (data for data in valid_examples() if not 0 < declared.max_bytes < len(data))

@@ -1,4 +1,4 @@
-"""The comparison of two versions of the user's loader. An input is a module."""
+"""The comparison of two versions of the user's loader or runtime. An input is a module."""
 
 from __future__ import annotations
 
@@ -9,28 +9,44 @@ import random
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.kit.comparing import Comparison
+from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.toolkit import drawing, features
+from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.token_mutations import Words
+from fuzzfarm.targets.wasm.checks import runtime_limits
 from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.explaining import shrinking
-from fuzzfarm.targets.wasm.inputs import examples, grammar, leb128, proposals
+from fuzzfarm.targets.wasm.inputs import examples, grammar, hostile, leb128, proposals
 from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import ALL, MVP, ModuleLoader
 from fuzzfarm.targets.wasm.reference.validator import Checked
+from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 MOST_BYTES: Final = 1500
 _HEADER_BYTES: Final = 8
 
 
-def _draw(_loader: ModuleLoader, rng: random.Random) -> bytes:
+def _examples(loader: ModuleLoader) -> Iterator[bytes]:
+    if not isinstance(loader, OwnRuntime):
+        yield from (data for data in examples.examples() if len(data) <= MOST_BYTES)
+
+
+def _of_stored(loader: ModuleLoader, data: bytes) -> bytes | None:
+    return None if isinstance(loader, OwnRuntime) or len(data) > MOST_BYTES else data
+
+
+def _draw(loader: ModuleLoader, rng: random.Random) -> bytes:
     draw = drawing.from_random(rng)
+    if isinstance(loader, OwnRuntime):  # the search tests its time limit, as a hang ends this
+        return hostile.build_single(draw, may_be_slow=False)
     return proposals.build(draw) if draw.chance(0.3) else grammar.GRAMMAR.build(draw)
 
 
-def _mutate(_loader: ModuleLoader, data: bytes, words: Words, rng: random.Random) -> bytes:
+def _mutate(loader: ModuleLoader, data: bytes, words: Words, rng: random.Random) -> bytes | None:
+    if isinstance(loader, OwnRuntime):
+        return None
     numbers = [int(number) for number in words.numbers if 0 <= number < 2**64]
     if numbers and len(data) > _HEADER_BYTES and rng.random() < 0.3:
         # The numbers of a loader are its opcodes, flags and limits.
@@ -42,8 +58,13 @@ def _mutate(_loader: ModuleLoader, data: bytes, words: Words, rng: random.Random
     return chosen.mutate(data, MOST_BYTES, rng)
 
 
-def _send(loader: ModuleLoader, data: bytes) -> None:
-    loader.verdicts(data)
+def _send(loader: ModuleLoader, data: bytes) -> list[Step] | None:
+    if not isinstance(loader, OwnRuntime):
+        loader.verdicts(data)
+        return None
+    # Which error ends a module may depend on the machine's speed.
+    runs = (runtime_limits.run_of(probe, loader) for probe in runtime_limits.probes(data))
+    return [Step(f"succeeds({run.module!r})", Ending.RESULT, loader.succeeds(*run)) for run in runs]
 
 
 def _claims(loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
@@ -52,6 +73,9 @@ def _claims(loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
     def claim(*declarations: tuple[str, object]) -> Claim:
         return Claim("load", data, tuple(itertools.starmap(features.declaration, declarations)))
 
+    if isinstance(loader, OwnRuntime):
+        yield Claim("limits", data)
+        return
     yield claim()
     for case in planted().get(data, ()):
         yield claim(("exposes" if case.values else "distinguishes", [case.word]))
@@ -104,10 +128,10 @@ def _smaller_claims(claim: Claim) -> Iterator[Claim]:
 
 
 COMPARISON: Final = Comparison(
-    examples=lambda _loader: (data for data in examples.examples() if len(data) <= MOST_BYTES),
+    examples=_examples,
     draw=_draw,
     mutate=_mutate,
-    of_stored=lambda _loader, data: data if len(data) <= MOST_BYTES else None,
+    of_stored=_of_stored,
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,

@@ -1,4 +1,4 @@
-"""The operation through which a program offers its loader."""
+"""The operations through which a program offers its loader or its runtime."""
 
 from __future__ import annotations
 
@@ -13,6 +13,12 @@ LOAD: Final = Operation(
     "Return true, or reject the module. Nested lists of its names and numbers, in place of true, "
     "let more be checked.",
 )
+RUN: Final = Operation(
+    "run",
+    {"module": Kind.BYTES, "milliseconds": Kind.NUMBER, "memory_bytes": Kind.NUMBER},
+    "Run a module as your runtime runs a function, with these limits. Return null, or reject the "
+    "module if it traps or meets a limit. It has no imports.",
+)
 
 
 def load(remote: Remote, data: bytes) -> object:
@@ -20,4 +26,9 @@ def load(remote: Remote, data: bytes) -> object:
     return remote(data)
 
 
-INTERFACES: Final = (Interface([LOAD], load),)
+def run(remote: Remote, module: bytes, milliseconds: int, memory_bytes: int) -> object:
+    """Run a module in the program."""
+    return remote(module, milliseconds, memory_bytes)
+
+
+INTERFACES: Final = (Interface([LOAD], load), Interface([RUN], run))

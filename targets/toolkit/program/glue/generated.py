@@ -37,7 +37,7 @@ def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
     calls = pathlib.Path(program.project, program.glue)
     language = layout.language_of(calls)
     try:
-        source = _COMMENT_OR_TEXT.sub("", calls.read_text(encoding="utf-8", errors="replace"))
+        source = _source_of(calls)
         interface = _interface(program, interfaces, language, source)
         for file, text in _files(calls, language, interface, source).items():
             _write(file, text)
@@ -46,6 +46,21 @@ def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
             f"the glue of {program.subject} cannot be prepared: {error.filename}: "
             f"{error.strerror}: correct that, or its setting `glue`"
         ) from error
+
+
+def offered(program: ProgramSettings, interfaces: Sequence[Interface]) -> str:
+    """Return the name of the interface that the settings or the glue show, without a build."""
+    if program.operation or not program.glue:
+        return program.operation
+    calls = pathlib.Path(program.project, program.glue)
+    try:
+        return _interface(program, interfaces, layout.language_of(calls), _source_of(calls)).name
+    except (OSError, FarmError):  # the build reports the cause
+        return ""
+
+
+def _source_of(calls: pathlib.Path) -> str:
+    return _COMMENT_OR_TEXT.sub("", calls.read_text(encoding="utf-8", errors="replace"))
 
 
 def go_version(calls: pathlib.Path) -> tuple[int, ...]:
