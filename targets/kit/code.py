@@ -198,6 +198,11 @@ class Code:
     def release(self, parser: object) -> None:
         """Free an object that has no life cycle. In Python, that happens by itself."""
 
+    @property
+    def has_threads(self) -> bool:
+        """Whether several threads can call the code. A program's glue may not allow that."""
+        return True
+
     def end_samples(self) -> None:
         """Raise FarmError if the samples have shown that the code cannot be called at all."""
 

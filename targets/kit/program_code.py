@@ -80,6 +80,11 @@ class ProgramCode(Code):
         if isinstance(parser, RemoteObject):
             parser._close()
 
+    @property
+    def has_threads(self) -> bool:
+        """Whether the program takes the request for that."""
+        return self.program.greeting.has_threads
+
     def end_samples(self) -> None:
         """Raise FarmError if a sample has met an obstacle to any verdict, which it hides."""
         if self.program.mistake is not None:

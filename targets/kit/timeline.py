@@ -100,7 +100,7 @@ class Timeline:
 
     def new_folder(self) -> pathlib.Path:
         """Return an empty folder that is removed at the end."""
-        folder = tempfile.mkdtemp(dir=_scratch(os.getpid()))
+        folder = tempfile.mkdtemp(dir=scratch_folder())
         self._cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
         return pathlib.Path(folder)
 
@@ -216,12 +216,14 @@ class _ThreadClock:
             world.loop.call_soon_threadsafe(lambda: world.loop.call_at(deadline_s, wake))
 
 
+def scratch_folder() -> pathlib.Path:
+    """Return the folder for this process's subjects. It is removed even after a kill."""
+    return _scratch(os.getpid())
+
+
 @functools.cache
 def _scratch(_process: int) -> pathlib.Path:
-    """Return the folder for this process's subjects. It is removed even after a kill.
-
-    The process ID is the key of the cache, so that a fork gets a folder of its own.
-    """
+    """Make that folder. The key of the cache gives a fork a folder of its own."""
     return own_folder("fuzzfarm-subject-", in_memory=True)
 
 

@@ -93,5 +93,5 @@ class Features:
     """Whether a new store on the same files has every acknowledged write, even without `close`."""
     buffered: bool = feature(False)
     """Whether a persistent store promises that only after `commit` or `close`."""
-    concurrent: bool = feature(False, needs_python=True)
+    concurrent: bool = feature(False)
     """Whether several threads, or the tasks of asynchronous code, may call one store at once."""

@@ -120,7 +120,7 @@ class Features:
     """Whether the other jobs still run if one job fails at every tick."""
     persistent: bool = feature(False)
     """Whether a new instance on the same path has the jobs of the old one."""
-    concurrent: bool = feature(False, needs_python=True)
+    concurrent: bool = feature(False)
     """Whether several threads, or the tasks of asynchronous code, may call it at once."""
 
 

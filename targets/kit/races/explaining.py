@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
-import itertools
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.kit.operations import Operation
-from fuzzfarm.targets.kit.races import check, playing, snippets
+from fuzzfarm.targets.kit.races import check, oracle, playing, snippets
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Operations
 from fuzzfarm.targets.kit.races.playing import UNCOMPARED, Raised
@@ -89,17 +88,7 @@ def _evidence(race: Race) -> tuple[int, ...]:
     """Return the positions of the fewest calls whose outcomes no serial order has together."""
     if race.raised_by is not None:
         return (race.raised_by,)
-    outcomes = race.played.outcomes
-    subsets = (
-        subset
-        for size in range(1, len(outcomes) + 1)
-        for subset in itertools.combinations(range(len(outcomes)), size)
-    )
-    return next(
-        subset
-        for subset in subsets
-        if all(any(outcomes[at] != order[at] for at in subset) for order in race.allowed)
-    )
+    return oracle.evidence(race.played.outcomes, race.allowed)
 
 
 def _expected(race: Race) -> str:

@@ -6,6 +6,7 @@ The code is its own model, so that any policy for expiry or eviction is allowed.
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import math
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -97,6 +98,17 @@ class Race:
         call = self.interrupted
         operation = call.name if call else "a call"
         return f"concurrent: no serial order, within {operation}"
+
+
+def evidence(outcomes: Sequence[object], allowed: Sequence[Sequence[object]]) -> tuple[int, ...]:
+    """Return the fewest positions whose outcomes no serial order has together, or else none."""
+    subsets = (
+        subset
+        for size in range(1, len(outcomes) + 1)
+        for subset in itertools.combinations(range(len(outcomes)), size)
+        if all(any(outcomes[at] != order[at] for at in subset) for order in allowed)
+    )
+    return next(subsets, ())
 
 
 def race_in(contest: Contest, plan: Plan) -> Race | None:

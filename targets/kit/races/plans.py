@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, Protocol
 
 from hypothesis import strategies as st
@@ -20,6 +20,7 @@ REOPEN: Final = "reopen"
 """The names of the operations that all targets have. Neither runs concurrently."""
 _RARELY: Final = st.sampled_from((False, True, False, False))
 _FIRST_GAPS: Final = st.integers(0, 255)
+_ESSENTIAL_GAPS: Final = 192
 _LATER_GAPS: Final = st.lists(st.integers(0, 20), max_size=2)
 
 
@@ -90,6 +91,18 @@ def plans(
         return Plan(earlier, first, second, gaps=(gap, *draw(_LATER_GAPS)))
 
     return drawn()
+
+
+def for_threads(plan: Plan, essential: Sequence[Plan]) -> Plan:
+    """Return the plan for real threads, whose switches nobody chooses.
+
+    The first gap instead selects one of the essential plans in most test cases, so that even a
+    short run tries each. Stored test cases depend on their positions.
+    """
+    gap = plan.gaps[0] if plan.gaps else _ESSENTIAL_GAPS
+    if gap < _ESSENTIAL_GAPS:
+        return essential[gap % len(essential)]
+    return Plan(plan.before, plan.first[-1:], plan.second[:1])
 
 
 class Contested(Protocol):

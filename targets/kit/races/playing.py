@@ -25,6 +25,9 @@ from fuzzfarm.targets.kit.races.plans import (
 from fuzzfarm.targets.kit.races.scopes import Scope
 from fuzzfarm.targets.kit.races.tasks import STUCK_S, Tasks
 from fuzzfarm.targets.kit.timeline import Timeline
+from fuzzfarm.targets.toolkit.program.outcomes import InputError, recording
+from fuzzfarm.targets.toolkit.program.wire import Request
+from fuzzfarm.targets.toolkit.results import RejectionError
 
 UNCOMPARED: Final = ...
 """The outcome of a call that has returned something that may differ from run to run."""
@@ -120,6 +123,21 @@ def freely(contest: Contest, plan: Plan) -> Played:
             game.contested.instance.is_open = False  # closing it would wait for the same locks
             return game.played
         return game.finish()
+
+
+def requests_of(contest: Contest, plan: Plan) -> list[tuple[Request, ...]]:
+    """Return the requests that a program gets before a race, from each caller, and afterwards."""
+    ends = []
+    with recording() as made, contest.timeline() as timeline:
+        game = _Game(contest, timeline, contest.open(timeline), (), range(0), range(0))
+        for operations in (plan.before, plan.first, plan.second, plan.after):
+            for operation in operations:
+                with contextlib.suppress(InputError, RejectionError):
+                    game.perform(operation)
+            ends.append(len(made))
+    ends[-1] = len(made)  # the timeline has closed the object
+    requests = tuple(exchange.request for exchange in made)
+    return [requests[start:end] for start, end in itertools.pairwise((0, *ends))]
 
 
 @dataclasses.dataclass(slots=True)

@@ -8,7 +8,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import burst_check
 from fuzzfarm.targets.kit.races import explaining as races
+from fuzzfarm.targets.kit.races.burst_oracle import Tally
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
@@ -44,6 +46,8 @@ def explain(failed: FailedCase) -> Explanation | None:
         return None
     if isinstance(failed.facts, Race):
         return races.explain(failed.facts, functools.partial(StoreScript, subject))
+    if isinstance(failed.facts, Tally):
+        return burst_check.explain(failed.facts)
     function = Spelling(subject.shape.code).function
     if not isinstance(log, StoreLog) or not log.operations:
         return Explanation(function=function)

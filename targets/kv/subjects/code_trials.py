@@ -41,7 +41,8 @@ def _features(subject: OwnStore) -> Iterator[Trial]:
     if 0 < capacity <= MOST_FILLED:
         for policy in ("lru", "fifo"):
             yield Trial("evicts", policy, ("machine",), steps=("set", "get", "renew_and_fill"))
-    yield Trial("concurrent", True, ("concurrent",))
+    if subject.shape.code.has_threads:
+        yield Trial("concurrent", True, ("concurrent",))
 
 
 def _keys_kept(subject: OwnStore) -> int:

@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from fuzzfarm.targets.kit import life_cycle
 from fuzzfarm.targets.kit.life_cycle import Instance
 from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import burst_check
 from fuzzfarm.targets.kit.races import check as races
 from fuzzfarm.targets.kit.races.plans import (
     REOPEN,
@@ -23,6 +24,7 @@ from fuzzfarm.targets.kit.races.plans import (
     Contest,
     Operations,
     Plan,
+    for_threads,
     plans,
 )
 from fuzzfarm.targets.kit.timeline import Timeline
@@ -43,26 +45,36 @@ _DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
 """The intervals and delays. As by its expression, the other job is not due within a plan."""
 _TICK: Final = Operation("run_due")
 _CLOSE: Final = Operation("close")
+_ADD: Final = Operation("add", (DUE_JOB,))
+_ADD_OTHER: Final = Operation("add", (OTHER_JOB,))
+_REMOVE: Final = Operation("remove", (DUE_JOB,))
+_REMOVE_OTHER: Final = Operation("remove", (OTHER_JOB,))
+_PAUSE: Final = Operation("pause", (DUE_JOB,))
+_RESUME: Final = Operation("resume", (DUE_JOB,))
+_WAIT: Final = Operation(WAIT, (DUE_S,))
+_DUE: Final = (_ADD, _WAIT)
+_ESSENTIAL: Final = (
+    Plan(_DUE, (_TICK,), (_TICK,)),
+    Plan((), (_ADD,), (_ADD,)),
+    Plan((), (_ADD,), (_ADD_OTHER,)),
+    Plan((_ADD,), (_REMOVE,), (_REMOVE,)),
+    Plan((_ADD,), (_REMOVE,), (_ADD,)),
+    Plan((_ADD,), (_REMOVE,), (_ADD_OTHER,)),
+    Plan((_ADD_OTHER,), (_ADD,), (_REMOVE_OTHER,)),
+    Plan(_DUE, (_TICK,), (_REMOVE,)),
+    Plan(_DUE, (_TICK,), (_ADD,)),
+    Plan(_DUE, (_TICK,), (_ADD_OTHER,)),
+    Plan(_DUE, (_TICK,), (_PAUSE,)),
+    Plan((_ADD, _PAUSE, _WAIT), (_TICK,), (_RESUME,)),
+)
+"""The plans that real threads get most often."""
 
 
 def strategy() -> st.SearchStrategy[Plan]:
     """Return the strategy for plans. It is the same for all schedulers."""
-    add, add_other = (Operation("add", (name,)) for name in (DUE_JOB, OTHER_JOB))
-    pause = Operation("pause", (DUE_JOB,))
-    wait = Operation(WAIT, (DUE_S,))
-    states: list[Operations] = [(add, wait), (), (add,), (add, pause, wait)]
-    states += [(add_other, *state) for state in states]
-    calls = [
-        _TICK,
-        add,
-        Operation("remove", (DUE_JOB,)),
-        _TICK,
-        pause,
-        Operation("resume", (DUE_JOB,)),
-        add_other,
-        Operation("remove", (OTHER_JOB,)),
-        _CLOSE,
-    ]
+    states: list[Operations] = [_DUE, (), (_ADD,), (_ADD, _PAUSE, _WAIT)]
+    states += [(_ADD_OTHER, *state) for state in states]
+    calls = [_TICK, _ADD, _REMOVE, _TICK, _PAUSE, _RESUME, _ADD_OTHER, _REMOVE_OTHER, _CLOSE]
     return plans(st.sampled_from(states), st.sampled_from(calls))
 
 
@@ -73,7 +85,12 @@ def check(plan: Plan, subject: OwnParts) -> None:
             f"{subject.code.name} only computes a time, so it has no jobs to race on: "
             "select a scheduler for the check concurrent"
         )
-    races.check(contest_of(subject, subject.shape), fitted(plan, subject, subject.shape))
+    contest = contest_of(subject, subject.shape)
+    if subject.shape.is_program:
+        chosen = for_threads(plan, _ESSENTIAL)
+        burst_check.check_plan(contest, fitted(chosen, subject, subject.shape))
+    else:
+        races.check(contest, fitted(plan, subject, subject.shape))
 
 
 def contest_of(parts: OwnParts, shape: Shape) -> Contest:
@@ -101,14 +118,15 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
     """Return a plan that has only the scheduler's operations, and that ends by counting runs."""
     adding = next(name for name in ADDING if name in parts.names)
     # Closing may have to wait for a thread's timer, and virtual time stands still in a race.
-    may_close = bool(shape.life.closing) and not parts.has_threads
+    # A program's glue drops the object that it closes.
+    may_close = bool(shape.life.closing) and not (parts.has_threads or shape.is_program)
 
     def supported(operation: Operation) -> Iterator[Operation]:
         name, arguments = operation
         if name == WAIT or name in parts.names or (operation == _CLOSE and may_close):
             yield Operation(adding if name == "add" else name, arguments)
         elif name in ("pause", "close"):
-            yield Operation("remove", (DUE_JOB,))
+            yield _REMOVE
         else:
             yield Operation(adding, arguments or (DUE_JOB,))
 
@@ -122,7 +140,9 @@ def fitted(plan: Plan, parts: OwnParts, shape: Shape) -> Plan:
     after = [*counting]
     if parts.features.persistent:
         after.append(Operation(REOPEN))
-    after += [Operation(WAIT, (2 * DUE_S,)), *counting, Operation("remove", (OTHER_JOB,))]
+    after += [Operation(WAIT, (2 * DUE_S,)), *counting]
+    if not shape.is_program:  # a program need not remove a job that it lacks
+        after.append(_REMOVE_OTHER)
     if _CLOSE in (*plan.first, *plan.second):
         after = [operation for operation in counting if operation != _TICK]
     return dataclasses.replace(plan, after=tuple(after))

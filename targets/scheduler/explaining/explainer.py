@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.operations import Operation, StepLog
-from fuzzfarm.targets.kit.races import explaining
+from fuzzfarm.targets.kit.races import burst_check, explaining
+from fuzzfarm.targets.kit.races.burst_oracle import Tally
 from fuzzfarm.targets.kit.races.oracle import Race
 from fuzzfarm.targets.kit.races.plans import WAIT, Operations
 from fuzzfarm.targets.kit.spelling import Spelling
@@ -60,6 +61,8 @@ def explain(failed: FailedCase) -> Explanation | None:
         return libraries.explain(failed)
     if isinstance(failed.facts, Race):
         return _explain_race(parts, failed.facts)
+    if isinstance(failed.facts, Tally):
+        return burst_check.explain(failed.facts)
     function = Spelling(parts.code).function
     if not isinstance(log, StepLog) or not log.operations:
         return Explanation(function=function)

@@ -36,7 +36,7 @@ def _features(parts: Parts) -> Iterator[Trial]:
         yield Trial("persistent", True, _CHECKS)
     if parts.scheduler is None or "add" in parts.names:
         yield from _of_expressions(parts)
-    if parts.scheduler is not None:
+    if shape is not None and shape.code.has_threads:
         yield Trial("concurrent", True, ("concurrent",))
 
 

@@ -21,6 +21,7 @@ OBSTACLE: Final = (
 _CROSSING: Final = re.compile(r"(?m)^(?:fatal error|panic): .*(?:outside|multiple) .*bubble")
 _DEADLOCK: Final = re.compile(r"(?m)^(?:fatal error|panic): .*(?:deadlock|synctest)")
 _COMPUTING: Final = re.compile(r"\[runn(?:ing|able)[^\]\n]*synctest bubble")
+_AWAITING_TIME: Final = re.compile(r"\[(?:sleep|select|chan receive) \(durable\)")
 
 
 def is_certain(crash: ProgramCrash) -> bool:
@@ -38,6 +39,17 @@ def is_possible(crash: ProgramCrash) -> bool:
     # Without the bubble no time passes, which would also hide an endless loop after a deadline.
     times = {exchange.request.time_ms for exchange in crash.exchanges}
     return len(times) == 1 or not _COMPUTING.search(output)
+
+
+def stalls_caller(crash: ProgramCrash) -> bool:
+    """Return whether a hanging call may wait for time, which another thread keeps from passing."""
+    callers = (stack for stack in crash.outputs[0].split("\n\n") if "fuzzfarmAnswer" in stack)
+    return crash.cause is Cause.HANG and any(map(_AWAITING_TIME.search, callers))
+
+
+def is_deadlock(crash: ProgramCrash) -> bool:
+    """Return whether Go's runtime has ended the program because all of its goroutines wait."""
+    return _DEADLOCK.search(crash.outputs[0]) is not None
 
 
 def deadlocked_call(output: str) -> str:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -17,6 +18,7 @@ from fuzzfarm.targets.toolkit.program import (
     known_stacks,
     languages,
     outcomes,
+    together,
     wire,
 )
 from fuzzfarm.targets.toolkit.program.connection import Connection
@@ -161,6 +163,61 @@ class Program:
             raise errors.rejection_class(kind)(reply.value)
         return reply.value
 
+    def require_threads(self) -> None:
+        """Raise ProgramError unless the program can make calls from several threads."""
+        if self.greeting.has_threads:
+            return
+        advice = f"implement the request `{wire.TOGETHER}`, as in {languages.PAGE}"
+        if self.settings.glue and self.greeting.language == languages.Rust.name:
+            advice = (
+                f"let each method in {self.settings.glue} take `&self` instead of `&mut self`, "
+                "and make its type `Sync`"
+            )
+        raise ProgramError(f"{self.settings.subject} cannot be called from threads: {advice}")
+
+    def prepare_for_burst(self, time_ms: int, *, restarts: bool) -> None:
+        """Make the program fit for many new objects, while no other object is in use."""
+        connection = self._running()
+        self._stacks.switch_off()  # the crash of a race cannot be repeated for its stack
+        if restarts or connection.is_brief:
+            connection.stop()
+        self._simulation = object()  # time jumps as it does for a new test case
+        self._unweighed = WEIGHING_INTERVAL
+        self.prepare(time_ms, has_objects=False)
+
+    def call_together(self, rounds: Sequence[together.Round]) -> together.Answers:
+        """Make rounds of calls, each from its threads at once. `reply_to` reads an answer.
+
+        Raise ProgramCrash, whose `exchanges` are left to the caller, or ProgramError.
+        """
+        self.require_threads()
+        connection = self._running()
+        whole = Request(wire.TOGETHER, rounds[0][0][0].time_ms, ())
+        self._latest_ms = whole.time_ms
+        try:
+            with self._stopping_at_errors(whole):
+                line = connection.exchange(together.line_of(rounds), self.settings.call_seconds)
+                if line.startswith(Status.FAIL.value):  # no caller has got this error
+                    raise _crash_of(wire.reply_in(line).value)
+                answers = together.reply_in(line, rounds)
+        except ProgramCrash as crash:
+            crash.glue_files = self.rules.glue_files
+            raise
+        self._answered.add(wire.TOGETHER)
+        self._latest_ms += answers.late_ms
+        return answers
+
+    def reply_to(self, request: Request, answer: together.Answer) -> Reply:
+        """Return the reply to one of those calls. Raise ProgramCrash for an accidental error."""
+        with self._stopping_at_errors(request):
+            nulls = self._nulls.get(request.operation, frozenset())
+            reply = wire.reply_in(with_resolved_nils(answer.line, request, lambda: nulls))
+        self._require_answer(request, reply)
+        if isinstance(reply.value, ErrorReport):
+            self._require_rejection(reply.value)
+            return Reply(Status.REJECT, reply.value.message)
+        return reply
+
     def replay(self, requests: Sequence[Request]) -> list[Exchange]:
         """Send requests to a new run of the program. Raise ProgramCrash if one has no reply."""
         self._running().stop()
@@ -174,13 +231,10 @@ class Program:
 
     def _require_rejection(self, report: ErrorReport) -> None:
         """Raise ProgramCrash unless an error rejects the input."""
-        kind = errors.name_of(report) or outcomes.UNNAMED
         if not self.rules.is_rejection(report):
-            crash = ProgramCrash(Cause.ERROR, f"{kind}: {report.message}{report.stack}")
-            crash.report = report
-            raise crash
+            raise _crash_of(report)
         if self.rules.is_allowed(report):
-            caveats.add(caveats.Kind.ALLOWED_ERROR, kind)
+            caveats.add(caveats.Kind.ALLOWED_ERROR, errors.name_of(report) or outcomes.UNNAMED)
 
     def _limit_s(self) -> float:
         """Return the time limit of a call. Waiting for each repeat of a hang would end a search."""
@@ -271,17 +325,32 @@ class Program:
 
     def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
         connection = self._running()
-        try:
+        with self._stopping_at_errors(request):
             answer = self._answer_ahead(line) or connection.exchange(line, limit_s)
             if NIL_MARK in answer:
                 answer = with_resolved_nils(answer, request, lambda: self._nulls_of(request))
             reply = wire.reply_in(answer)
+        self._require_answer(request, reply)
+        self._slowest_s = max(self._slowest_s, connection.used_s)
+        if connection.used_s:  # a slow call may have left much garbage behind
+            self._unweighed = WEIGHING_INTERVAL
+        return reply
+
+    @contextlib.contextmanager
+    def _stopping_at_errors(self, request: Request) -> Iterator[None]:
+        connection = self._connection
+        assert connection is not None, "it gets the request"
+        try:
+            yield
         except wire.MalformedError as error:
             connection.stop()
             raise self._verdict_on_reply(request, error) from None
         except BaseException:  # a late reply would be taken for that of the next call
             connection.stop()
             raise
+
+    def _require_answer(self, request: Request, reply: Reply) -> None:
+        """Raise ProgramError if the glue cannot answer."""
         if reply.status is Status.UNFILLED:
             reason = f"fill it in, in {self.settings.glue or 'its glue'}"
             raise self.mistaken(f"cannot answer {request.operation}: {reason}")
@@ -289,10 +358,6 @@ class Program:
             reason = " ".join(str(reply.value).split())[:200]
             raise self.mistaken(f"cannot answer {request.operation}: {reason}")
         self._answered.add(request.operation)
-        self._slowest_s = max(self._slowest_s, connection.used_s)
-        if connection.used_s:  # a slow call may have left much garbage behind
-            self._unweighed = WEIGHING_INTERVAL
-        return reply
 
     def _answer_ahead(self, line: bytes) -> bytes:
         """Return the reply that `send_ahead` has received for a line, or none."""
@@ -366,9 +431,16 @@ def close_all() -> None:
 
 
 def _recorded(exchange: Exchange) -> Exchange:
-    if outcomes.recordings:
-        outcomes.recordings[-1].append(exchange)
+    outcomes.record(exchange)
     return exchange
+
+
+def _crash_of(report: object) -> ProgramCrash:
+    assert isinstance(report, ErrorReport), "each reply `fail` has one"
+    kind = errors.name_of(report) or outcomes.UNNAMED
+    crash = ProgramCrash(Cause.ERROR, f"{kind}: {report.message}{report.stack}")
+    crash.report = report
+    return crash
 
 
 # Go's nil often means a null, and often an empty value. Calls that must give a null show which.

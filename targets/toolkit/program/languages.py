@@ -29,6 +29,8 @@ class Language:
     terminator: ClassVar[str] = ";"
     awaiting: ClassVar[str] = ""
     """The prefix of a call that may be asynchronous."""
+    thread: ClassVar[str] = "thread"
+    """The word for one of several concurrent callers."""
 
     def function(self, name: str) -> str:
         """Return the name of a function of the glue."""
@@ -159,6 +161,7 @@ class Go(Language):
     stack_signal = signal.SIGQUIT
     null = "nil"
     terminator = ""
+    thread = "goroutine"
 
     def creation(self, owner: str, method: str, variable: str, arguments: str) -> str:
         """Return the statement that makes an object."""
@@ -243,6 +246,7 @@ class JavaScript(Language):
     name = "javascript"
     stack_signal = signal.SIGINT
     awaiting = "await "
+    thread = "task"
 
     def creation(self, owner: str, method: str, variable: str, arguments: str) -> str:
         """Return the statement that makes an object."""

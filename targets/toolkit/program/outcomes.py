@@ -19,6 +19,10 @@ class Exchange(NamedTuple):
 
     request: Request
     reply: Reply | None
+    thread: int = 0
+    """The number of its thread, from 1, if several have made calls at once."""
+    remark: str = ""
+    """A comment that precedes the call in a finding."""
 
 
 class InputError(Exception):
@@ -69,6 +73,12 @@ class ProgramCrash(Exception):
 
 
 recordings: Final[list[list[Exchange]]] = []
+
+
+def record(*exchanges: Exchange) -> None:
+    """Add calls to the innermost recording, if there is one."""
+    if recordings:
+        recordings[-1].extend(exchanges)
 
 
 @contextlib.contextmanager

@@ -45,11 +45,17 @@ def steps(
     variables: dict[int | None, str] = {}
     made = 0
     time_ms = None
-    for index, (request, reply) in enumerate(exchanges, 1):
+    last_thread = 0
+    for index, (request, reply, thread, remark) in enumerate(exchanges, 1):
         operation = interface.operation(request.operation)
         if interface.is_object and interface.has_clock and request.time_ms != time_ms:
             found.append(_setting_time(language, time_ms, request.time_ms))
             time_ms = request.time_ms
+        if remark:
+            found.append(Step(COMMENT + remark))
+        if thread != last_thread:
+            found.append(Step(COMMENT + _heading(language, thread)))
+            last_thread = thread
         if operation.method in CONSTRUCTORS:
             made += 1
             suffix = str(made) if made > 1 else ""
@@ -57,7 +63,7 @@ def steps(
         code = _statement(language, operation, request, variables.get(request.number, ""))
         if operation.name in awaited:
             code = language.awaited(code)
-        is_silent = reply == Reply(Status.OK, None) and index < len(exchanges)
+        is_silent = reply == Reply(Status.OK, None) and index < len(exchanges) and not thread
         found.append(Step(code, "" if is_silent else _outcome(language, operation, reply)))
     return found
 
@@ -73,6 +79,13 @@ def without_idle_polls(interface: Interface, exchanges: Sequence[Exchange]) -> l
                 continue
         kept.append(exchange)
     return kept
+
+
+def _heading(language: Language, thread: int) -> str:
+    """Return the comment before the calls of a thread, or before those after all threads."""
+    if not thread:
+        return "afterwards:"
+    return f"{language.thread} {thread}{', at the same time' if thread > 1 else ''}:"
 
 
 def _setting_time(language: Language, before_ms: int | None, time_ms: int) -> Step:
@@ -106,16 +119,25 @@ def _outcome(language: Language, operation: Operation, reply: Reply | None) -> s
     """Return the comment about a reply, which is empty for a call that has crashed."""
     if reply is None:
         return ""
-    text = ""
-    for piece in _pieces(language, reply.value, MOST_DEPTH):
-        text += piece
-        if len(text) > MOST_OUTCOME:
-            text = f"{text[:MOST_OUTCOME]}…"
-            break
+    text = _text_of(language, reply.value)
     if operation.returns_time and type(reply.value) is int:
         text += f", which is {_date(reply.value)}"
     verb = "returns" if reply.status is Status.OK else REJECTS
     return f"{COMMENT}{verb} {text}"
+
+
+def result(language: Language, reply: Reply) -> str:
+    """Return a reply as a part of an expectation."""
+    return _text_of(language, reply.value) if reply.status is Status.OK else "an error"
+
+
+def _text_of(language: Language, value: object) -> str:
+    text = ""
+    for piece in _pieces(language, value, MOST_DEPTH):
+        text += piece
+        if len(text) > MOST_OUTCOME:
+            return f"{text[:MOST_OUTCOME]}…"
+    return text
 
 
 def in_language(language: Language, expectation: str) -> str:

@@ -7,8 +7,9 @@ import inspect
 import itertools
 import weakref
 from collections.abc import Callable, Sequence
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, NamedTuple
 
+from fuzzfarm.targets.toolkit.program import outcomes, together
 from fuzzfarm.targets.toolkit.program.calling import Program
 from fuzzfarm.targets.toolkit.program.operations import (
     CLOSE,
@@ -19,12 +20,20 @@ from fuzzfarm.targets.toolkit.program.operations import (
     Operation,
 )
 from fuzzfarm.targets.toolkit.program.outcomes import Exchange, ProgramCrash
-from fuzzfarm.targets.toolkit.program.wire import Request
+from fuzzfarm.targets.toolkit.program.wire import Reply, Request
 from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PARSERS_TIME_MS: Final = 1_700_000_000_000
 """The time of the requests of a target that has no virtual clock."""
+
+
+class TimedReply(NamedTuple):
+    """The reply to one of several concurrent calls, which all count their events on one counter."""
+
+    began: int
+    ended: int
+    reply: Reply
 
 
 class Remote:
@@ -56,6 +65,11 @@ class Remote:
         request = Request(operation.name, _now_ms(), operation.checked(arguments))
         self.program.prepare(request.time_ms, has_objects=False)
         return self.program.call(request)
+
+    def request(self, method: str, *arguments: object, number: int = 0) -> Request:
+        """Return the request that calls a method of an object now."""
+        operation = self.operations[method]
+        return Request(operation.name, _now_ms(), operation.checked(arguments), number)
 
     def prepare_for_object(self) -> int:
         """Make the program fit for a new object, and return the number for that."""
@@ -129,17 +143,47 @@ class RemoteObject:
         remote.objects[self._number] = self
 
     def _call(self, method: str, *arguments: object) -> Any:
-        remote = self._remote
-        operation = remote.operations[method]
-        request = Request(operation.name, _now_ms(), operation.checked(arguments), self._number)
-        if not remote.program.is_running(self._start):
-            raise self._crash or Undecided("calls on an object whose program has been restarted")
+        request = self._remote.request(method, *arguments, number=self._number)
+        self._require_program()
         try:
-            return remote.program.call(request, self._exchanges)
+            return self._remote.program.call(request, self._exchanges)
         except ProgramCrash as crash:
-            for other in remote.objects.values():
-                other._crash = other._crash or crash
+            self._share(crash)
             raise
+
+    def _together(self, lists: Sequence[Sequence[Sequence[Any]]]) -> list[list[TimedReply]]:
+        """Make each list of calls, such as `[("get", "a")]`, from a thread of its own, once.
+
+        A rejection is a reply. Raise ProgramCrash, or ProgramError if the program has no threads.
+        To look for a race, which takes many rounds, use `kit.races.bursts`.
+        """
+        remote = self._remote
+        threads = [[remote.request(*call, number=self._number) for call in each] for each in lists]
+        self._require_program()
+        made: list[Exchange] = []
+        replies: list[list[TimedReply]] = [[] for _ in threads]
+        try:
+            (part,) = remote.program.call_together([threads]).rounds
+            for index, answers in enumerate(together.answers_in(part)):
+                for request, answer in zip(threads[index], answers, strict=True):
+                    reply = remote.program.reply_to(request, answer)
+                    made.append(Exchange(request, reply, index + 1))
+                    replies[index].append(TimedReply(answer.began, answer.ended, reply))
+        except ProgramCrash as crash:
+            crash.exchanges = [*self._exchanges, *together.unanswered(threads)]
+            self._share(crash)
+            raise
+        self._exchanges += made
+        outcomes.record(*made)
+        return replies
+
+    def _require_program(self) -> None:
+        if not self._remote.program.is_running(self._start):
+            raise self._crash or Undecided("calls on an object whose program has been restarted")
+
+    def _share(self, crash: ProgramCrash) -> None:
+        for other in self._remote.objects.values():
+            other._crash = other._crash or crash
 
     def _close(self) -> None:
         remote = self._remote

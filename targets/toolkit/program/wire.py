@@ -21,6 +21,8 @@ FORWARD_ONLY: Final = "forward-only"
 BATCHES: Final = "batches"
 SEPARATOR: Final = b" ; "
 """The word with which a program takes several requests in one line, and the text between them."""
+TOGETHER: Final = "together"
+"""The request that makes calls from several threads at once, and the word that offers it."""
 ASYNC: Final = "async:"
 """The prefix of the words that name the operations whose calls have to be awaited."""
 MOST_REPLY_BYTES: Final = 96 << 20
@@ -125,6 +127,8 @@ class Greeting(NamedTuple):
     awaited: frozenset[str] = frozenset()
     version: int = VERSION
     takes_batches: bool = False
+    has_threads: bool = False
+    """Whether it takes the request `together`."""
 
 
 class Request(NamedTuple):
@@ -176,10 +180,16 @@ def greeting_in(line: bytes) -> Greeting:
     if version not in VERSIONS:
         raise MalformedError(f"is of protocol version {version}, and not {' or '.join(VERSIONS)}")
     marked = {word for word in listed if word.startswith(ASYNC)}
-    operations = frozenset(listed) - marked - {FORWARD_ONLY, BATCHES}
+    operations = frozenset(listed) - marked - {FORWARD_ONLY, BATCHES, TOGETHER}
     awaited = frozenset(word.removeprefix(ASYNC) for word in marked)
     return Greeting(
-        language, operations, FORWARD_ONLY in listed, awaited, int(version), BATCHES in listed
+        language,
+        operations,
+        is_forward_only=FORWARD_ONLY in listed,
+        awaited=awaited,
+        version=int(version),
+        takes_batches=BATCHES in listed,
+        has_threads=TOGETHER in listed,
     )
 
 

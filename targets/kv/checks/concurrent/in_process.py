@@ -11,8 +11,17 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.kit.life_cycle import Instance
 from fuzzfarm.targets.kit.operations import Operation
+from fuzzfarm.targets.kit.races import burst_check
 from fuzzfarm.targets.kit.races import check as races
-from fuzzfarm.targets.kit.races.plans import REOPEN, WAIT, Contest, Operations, Plan, plans
+from fuzzfarm.targets.kit.races.plans import (
+    REOPEN,
+    WAIT,
+    Contest,
+    Operations,
+    Plan,
+    for_threads,
+    plans,
+)
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.checks.operation_table import (
     LATER,
@@ -82,7 +91,30 @@ def strategy() -> st.SearchStrategy[Plan]:
 
 def check(plan: Plan, subject: OwnStore) -> None:
     """Raise Violation if concurrent calls have an outcome that no serial order of them has."""
-    races.check(contest_of(subject), fitted(plan, subject))
+    if subject.is_program:
+        chosen = for_threads(plan, _essential_plans())
+        burst_check.check_plan(contest_of(subject), fitted(chosen, subject))
+    else:
+        races.check(contest_of(subject), fitted(plan, subject))
+
+
+@functools.cache
+def _essential_plans() -> list[Plan]:
+    """Return a plan for each conditional write against itself, and against what it could undo."""
+    key, other_key = KEYS
+    missing, lasting, expired, expiring = _states(key)
+    get, write, incr, delete, add, _, pop, expire, timed_write, _ = _calls(key)
+    other_write = Operation("set", (other_key, "1", None))
+    rows = [
+        (missing, [(add, add), (incr, incr), (add, write), (write, other_write)]),
+        (lasting, [(pop, pop), (delete, delete), (incr, incr), (write, get), (write, timed_write)]),
+        (lasting, [(call, write) for call in (pop, delete, incr, expire)]),
+        (lasting, [(expire, delete), (incr, delete), (incr, expire), (delete, other_write)]),
+        (expired, [(add, add), (incr, incr), (get, write), (Operation("sweep"), write)]),
+        (expiring, [(expire, write)]),
+        ((*lasting, Operation(_FILL)), [(write, other_write), (get, other_write)]),
+    ]
+    return [Plan(state, (one,), (other,)) for state, pairs in rows for one, other in pairs]
 
 
 def contest_of(subject: OwnStore) -> Contest:

@@ -20,6 +20,7 @@ from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 _NOTICE: Final = "fuzzfarm writes this file before each build, so do not edit it."
 _COMMENT_OR_TEXT: Final = re.compile(r'(?s)//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"')
+_SHARED_RECEIVER: Final = re.compile(r"\s*(?:&\s*(?:'\w+\s+)?self|self\s*:\s*&\s*Self)\b")
 _GO_VERSION: Final = re.compile(r"(?m)^go (\d+)\.(\d+)")
 _GO_WITHOUT_VERSION: Final = (1, 16)
 """The version that the go command assumes for a module that states none."""
@@ -30,6 +31,8 @@ class _Definition(NamedTuple):
 
     name: str
     is_async: bool
+    borrows: bool
+    """Whether it is a method of Rust that takes `&self`."""
 
 
 def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
@@ -86,7 +89,8 @@ def _definitions(interface: Interface, language: str, source: str) -> dict[str, 
     for operation in interface.operations:
         if match := re.search(_pattern(operation, language), source):
             is_async = match[0].startswith("async")
-            found[operation.name] = _Definition(match["name"], is_async)
+            borrows = _SHARED_RECEIVER.match(source, match.end()) is not None
+            found[operation.name] = _Definition(match["name"], is_async, borrows)
     return found
 
 
@@ -124,6 +128,11 @@ def _files(
     files: dict[pathlib.Path, str] = {}
     if language == "rust":
         values["has_tokio"] = cargo_files.uses_tokio(calls.with_name(cargo_files.MANIFEST))
+        values["is_shared"] = interface.is_object and all(
+            definitions[operation.name].borrows
+            for operation in interface.operations
+            if operation.name in definitions and operation.method not in (*CONSTRUCTORS, CLOSE)
+        )
         files |= cargo_files.for_glue(calls.parent)
     if language == "go":
         values["go_version"] = go_version(calls)
