@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Any, Final
 
 from fuzzfarm.targets.functions.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import (
+    CODE,
     DESCRIBE_SERVER,
     Check,
     Fuzz,
@@ -14,6 +16,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Subject,
     Suite,
     Target,
+    code_subject,
 )
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 
@@ -39,7 +42,7 @@ Threads need much address space, and remote runtimes are slow.
 STRESS: Final = {
     "concurrent": "1,000 concurrent calls all succeed",
     "leak": "memory grows by less than 10 MB over 1,000 calls",
-    "timeout": "a 2 s limit stops an endless loop with status 504 after 2 to 3 s",
+    "timeout": "a 2 s limit stops an endless loop after 2 to 3 s with status 504",
     "memory": "a 64 MB limit rejects an allocation of 128 MB with status 507",
 }
 BENCH: Final = {
@@ -54,6 +57,15 @@ CHECKS: Final[dict[str, Check]] = {
         summary="each call leaves one correct record as functions are deployed, changed and called",
         steps=20,
         weight=4.0,
+        for_code=Fuzz(
+            check=f"{ME}.own.playing:check",
+            summary="deployments, calls, limits, logs, triggers and rows match a model",
+            grammar=f"{ME}.own.histories:GRAMMAR",
+            seeds="histories",
+            dictionary=None,
+            rarely_blurred=True,
+            weight=4.0,
+        ),
         **ROOM,
     ),
     "rows": Property(
@@ -74,6 +86,11 @@ CHECKS: Final[dict[str, Check]] = {
         check=f"{ME}.deploy:check",
         summary="valid modules are accepted, and all other bytes are rejected with status 400",
         grammar="fuzzfarm.targets.wasm.inputs.grammar:LOADED",
+        for_code=Fuzz(
+            check=f"{ME}.own.playing:check_deployment",
+            summary="invalid modules are rejected when they are deployed",
+            grammar="fuzzfarm.targets.wasm.inputs.grammar:LOADED",
+        ),
         **ROOM,
     ),
     "stress": Suite(
@@ -81,6 +98,12 @@ CHECKS: Final[dict[str, Check]] = {
         scenarios=tuple(STRESS),
         summary="1,000 concurrent calls succeed, no memory leaks, and time and memory limits hold",
         thresholds=STRESS,
+        for_code=Suite(
+            check=f"{ME}.own.suites:check_stress",
+            scenarios=tuple(STRESS),
+            summary="1,000 concurrent calls succeed, no memory leaks, and limits hold",
+            thresholds={name: text.partition(" with status")[0] for name, text in STRESS.items()},
+        ),
         memory_mib=65536,
     ),
     "bench": Suite(
@@ -88,6 +111,12 @@ CHECKS: Final[dict[str, Check]] = {
         scenarios=tuple(BENCH),
         summary="cold start, call overhead and throughput, compared with calling wasmtime directly",
         thresholds=BENCH,
+        for_code=Suite(
+            check=f"{ME}.own.suites:check_bench",
+            scenarios=("cold", "overhead", "throughput"),
+            summary="cold start, call overhead and throughput",
+            thresholds=BENCH,
+        ),
         memory_mib=65536,
     ),
 }
@@ -114,7 +143,27 @@ TARGET = Target(
             changes="creates and deletes functions and tables whose names begin with fuzzfarm_",
             describe=DESCRIBE_SERVER,
         ),
+        CODE: dataclasses.replace(
+            code_subject(
+                "functions",
+                "your runtime: a class or a program that deploys and invokes modules",
+                ("concurrent",),
+                reserves_memory=True,
+            ),
+            examples=f"{ME}.own.histories:examples",
+            unfit_checks=f"{ME}.subjects.code:unfit_checks",
+        ),
     },
-    checks=CHECKS,
+    checks={
+        **CHECKS,
+        "concurrent": Property(
+            strategy=f"{ME}.own.races:strategy",
+            check=f"{ME}.own.races:check",
+            summary="two threads that use one name get the outcome of some serial order",
+            subjects=(CODE,),
+            timeout_s=60.0,
+        ),
+    },
     faults=FAULTS,
+    explainer=f"{ME}.explainer:EXPLAINER",
 )

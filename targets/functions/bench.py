@@ -26,6 +26,8 @@ TOGETHER: Final = 110
 MEETING_S: Final = 30
 """The seconds within which all concurrent calls of the scenario `together` must have started."""
 LEAST_RATE: Final = 50
+COLD_MS: Final = 100
+CALL_MS: Final = 5
 
 
 def check(data: bytes, subject: Runtime) -> str:
@@ -33,7 +35,7 @@ def check(data: bytes, subject: Runtime) -> str:
     return stress.run(SCENARIOS, data, subject)
 
 
-class _Direct:
+class Direct:
     """The baseline: wasmtime with the reference runtime's settings and empty host functions."""
 
     def __init__(self) -> None:
@@ -45,13 +47,14 @@ class _Direct:
         self.compile = functools.partial(wasmtime.Module, self._engine, guest("hello"))
 
     def call(self, module: Any) -> None:
+        """Instantiate a compiled module, and call its handler."""
         store = wasmtime.Store(self._engine)
         store.set_epoch_deadline(1)
         self._linker.instantiate(store, module).exports(store)["handler"](store)
         store.close()
 
 
-def _times_ms(
+def times_ms(
     baseline: machine_load.Baseline, rounds: int, *sides: Callable[[], object]
 ) -> list[list[float]]:
     """Call the functions alternately, and return each function's times in milliseconds."""
@@ -65,9 +68,10 @@ def _times_ms(
     return times
 
 
-def _judged(
+def latency(
     baseline: machine_load.Baseline, ours: list[float], direct: list[float], most_ms: float
 ) -> tuple[bool, str]:
+    """Return whether the p95 of our times is below a bound, with the measurements."""
     high, median, least = (
         statistics.quantiles(ours, n=20)[-1],
         *map(statistics.median, (ours, direct)),
@@ -79,26 +83,30 @@ def _judged(
     return high < most_ms, text
 
 
+def unseen(module: bytes) -> bytes:
+    """Return a module with a random custom section, so that no cache has it."""
+    return module + b"\0\x09\0" + os.urandom(8)
+
+
 def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
     def start() -> None:
-        unseen = guest("hello") + b"\0\x09\0" + os.urandom(8)
-        runtime.deploy("b", unseen).expect(201, "functions: a valid deployment")
+        runtime.deploy("b", unseen(guest("hello"))).expect(201, "functions: a valid deployment")
         stress.greet(runtime, 0, "b")
 
-    direct, delete = _Direct(), functools.partial(runtime.ask, "DELETE", runtime.named("b"))
+    direct, delete = Direct(), functools.partial(runtime.ask, "DELETE", runtime.named("b"))
     baseline = machine_load.Baseline()
-    ours, bare, _ = _times_ms(
+    ours, bare, _ = times_ms(
         baseline, int(100 * scale), start, lambda: direct.call(direct.compile()), delete
     )
-    return _judged(baseline, ours, bare, 100)
+    return latency(baseline, ours, bare, COLD_MS)
 
 
 def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
-    direct, baseline = _Direct(), machine_load.Baseline()
+    direct, baseline = Direct(), machine_load.Baseline()
     with contextlib.closing(Embedded()) as inner:
         stress.deployed(inner, "a", "hello")
         function, database = inner.service.registry.get("a"), inner.service.database
-        times = _times_ms(
+        times = times_ms(
             baseline,
             int(1000 * scale),
             functools.partial(direct.call, direct.compile()),
@@ -106,7 +114,7 @@ def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
             lambda: stress.greet(inner, 0),
             lambda: stress.greet(runtime, 0),
         )
-    is_kept, text = _judged(baseline, times[-1], times[0], 5)
+    is_kept, text = latency(baseline, times[-1], times[0], CALL_MS)
     _, hosted, recorded, _ = map(statistics.median, times)
     return is_kept, (
         f"{text}; the reference takes {hosted:.2f} ms with limits and host functions, "
@@ -115,18 +123,26 @@ def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 
 def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
+    return rate(4, functools.partial(stress.greet, runtime), scale)
+
+
+def rate(clients: int, call: Callable[[int], None], scale: float) -> tuple[bool, str]:
+    """Return whether some clients together make enough calls a second, with the measurements."""
+
     def work(client: int) -> None:
         for _ in range(each):
-            stress.greet(runtime, client)
+            call(client)
 
-    each, baseline = math.ceil(250 * scale), machine_load.Baseline()
+    each, baseline = math.ceil(1000 / clients * scale), machine_load.Baseline()
     baseline.sample()
-    took_s = stress.crowd(4, work)
-    rate = 4 * each / took_s
-    text = f"{rate:,.0f} calls a second from 4 clients"
-    if rate <= LEAST_RATE:
-        baseline.excuse(took_s, 4 * each / LEAST_RATE, text)
-    return rate > LEAST_RATE, text
+    took_s = stress.crowd(clients, work)
+    found = clients * each / took_s
+    text = f"{found:,.0f} calls a second"
+    if clients > 1:
+        text += f" from {clients} clients"
+    if found <= LEAST_RATE:
+        baseline.excuse(took_s, clients * each / LEAST_RATE, text)
+    return found > LEAST_RATE, text
 
 
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:

@@ -24,7 +24,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 CANARY: Final = "canary"
 USERS: Final = ("alice", "alice", "alice", SERVICE, None, "c%", "x' OR 'a'='a", "CANARY")
-_MAKE: Final = "CREATE TABLE {} (id INTEGER PRIMARY KEY, c1 INT, c2 INT, owner_id TEXT)"
+CREATION: Final = "CREATE TABLE {} (id INTEGER PRIMARY KEY, c1 INT, c2 INT, owner_id TEXT)"
 _PLAIN: Final = (
     *("<query>",) * 6,
     "SELECT * FROM t1 AS x1 WHERE <condition> OR 1 = 1 -- all",
@@ -51,17 +51,19 @@ _SLY: Final = (
 )
 """Statements that try to bypass the row filter or the limits. The runtime may reject them."""
 _FORBIDDEN: Final = ("UPDATE t1 SET owner_id = 'bob'", "INSERT INTO t1 (owner_id) VALUES ('bob')")
+HOSTILE: Final = (*_FORBIDDEN, *_SLY)
 Row = tuple[Any, ...]
 
 
-def _statement(draw: drawing.Draw) -> bytes:
+def statement(draw: drawing.Draw) -> bytes:
+    """Generate a statement that must succeed."""
     form = draw.choice(_PLAIN)
     return re.sub(r"<(\w+)>", lambda it: QUERIES.write(draw, it[1], budget=12), form).encode()
 
 
 def strategy() -> st.SearchStrategy[tuple[str | None, list[str]]]:
     """Return a strategy for a user and the statements that the user runs."""
-    texts = drawing.strategy(_statement).map(bytes.decode) | st.sampled_from(_FORBIDDEN * 2 + _SLY)
+    texts = drawing.strategy(statement).map(bytes.decode) | st.sampled_from(_FORBIDDEN * 2 + _SLY)
     return st.tuples(st.sampled_from(USERS), st.lists(texts, min_size=1, max_size=4))
 
 
@@ -72,7 +74,7 @@ def check(plan: tuple[str | None, list[str]], runtime: Runtime) -> None:
         for table, rows in TABLES.items():
             own = [(number, *row, user) for number, row in enumerate(rows)]
             others = [(100, 1, 1, CANARY), (101, 2, 77, CANARY), (102, 3, 2, None)]
-            runtime.rows(_MAKE.format(f"{{{table}}}"))
+            runtime.rows(CREATION.format(f"{{{table}}}"))
             values = ", ".join(f"({', '.join(map(_literal, row))})" for row in (*own, *others))
             runtime.rows(f"INSERT INTO {{{table}}} VALUES {values}")
         before = _tables(runtime)
@@ -133,7 +135,7 @@ def _require_meaning(
     )
     with contextlib.closing(sqlite3.connect(":memory:")) as judge:
         for table, rows in before.items():
-            judge.execute(_MAKE.format(table))
+            judge.execute(CREATION.format(table))
             judge.executemany(f"INSERT INTO {table} VALUES (?, ?, ?, ?)", rows)
         judge.set_progress_handler(lambda: 1, STEPS // 10)
         touched: dict[str | None, int] = {}

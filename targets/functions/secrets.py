@@ -89,7 +89,7 @@ def check(plan: Plan, runtime: Runtime) -> None:
     }
     with runtime.case():
         seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)
-    leaks = {*_pieces(plan.secret, "plain"), *_pieces(plan.secret, plan.form)}
+    leaks = {*pieces(plan.secret, "plain"), *pieces(plan.secret, plan.form)}
     for channel, value in seen.items():
         text = "\0".join(_texts(value))
         if leak := min((it for it in leaks if it in text), default=None):
@@ -150,7 +150,7 @@ def _play(plan: Plan, body: dict[str, Any], runtime: Runtime) -> dict[str, Any]:
     }
 
 
-def _pieces(secret: str, form: str) -> Iterator[str]:
+def pieces(secret: str, form: str) -> Iterator[str]:
     """Yield the encodings of each `PIECE` characters of a secret, independent of their context."""
     for at in range(max(len(secret) - PIECE, 0) + 1):
         piece = secret[at : at + PIECE]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import functools
 import math
 import threading
 import time
@@ -34,6 +35,11 @@ def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str
         runtime.silent_s = math.ceil(machine_load.Baseline().timeout_s(Runtime.silent_s))
         deployed(runtime, "a", "hello")
         is_kept, text = scenarios[name](runtime, scale)
+    return judged(name, is_kept, text)
+
+
+def judged(name: str, is_kept: bool, text: str) -> str:
+    """Return the measurements of a scenario, or raise a violation if it missed its threshold."""
     if not is_kept:
         raise Violation(f"functions: {name} misses its threshold", text)
     return text
@@ -81,12 +87,19 @@ def _concurrent(runtime: Runtime, scale: float) -> tuple[bool, str]:
 
 
 def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
-    before, count = runtime.memory_bytes(), math.ceil(1000 * scale)
+    return growth(runtime.memory_bytes, functools.partial(greet, runtime), scale)
+
+
+def growth(
+    memory_bytes: Callable[[], int | None], call: Callable[[int], None], scale: float
+) -> tuple[bool, str]:
+    """Make 1,000 calls at scale 1, and return whether the memory has grown by less than 10 MB."""
+    before, count = memory_bytes(), math.ceil(1000 * scale)
     if before is None:
         return True, "skipped: the memory use of this runtime cannot be measured"
     for number in range(count):
-        greet(runtime, number)
-    grown_mb = ((runtime.memory_bytes() or 0) - before) / (1 << 20)
+        call(number)
+    grown_mb = ((memory_bytes() or 0) - before) / (1 << 20)
     return grown_mb < 10, f"{before >> 20} MB grew by {grown_mb:.1f} MB after {count:,} calls"
 
 

@@ -6,6 +6,7 @@ import builtins
 import contextlib
 import dis
 import inspect
+import os
 import pkgutil
 import sys
 import tracemalloc
@@ -203,6 +204,11 @@ class Code:
 
     def release(self, parser: object) -> None:
         """Free an object that has no life cycle. In Python, that happens by itself."""
+
+    @property
+    def process_id(self) -> int:
+        """The process in which the code runs."""
+        return os.getpid()
 
     @property
     def has_threads(self) -> bool:

@@ -86,6 +86,11 @@ class ProgramCode(Code):
             parser._close()
 
     @property
+    def process_id(self) -> int:
+        """The process in which the code runs."""
+        return self.program.process_id
+
+    @property
     def has_threads(self) -> bool:
         """Whether the program takes the request for that."""
         return self.program.greeting.has_threads

@@ -28,11 +28,12 @@ BROKEN: Final = {
     '(func (export "handler"))',
 }
 """Valid modules whose calls fail, which are used in addition to the sample guests."""
-_STATUS: Final = {
+STATUS: Final = {
     **dict.fromkeys((*BROKEN, "panic"), 500),
     **dict.fromkeys(("loop", "endless start"), 504),
     "large memory": 507,
 }
+"""The HTTP status of each guest whose calls fail."""
 PERIODS_S: Final = {"* * * * *": 60, "*/5 * * * *": 300}
 """The cron expressions in use, each with its period in seconds."""
 OWNED: Final = {"alice": 1, "bob": 2, SERVICE: 3}
@@ -83,7 +84,7 @@ class Expected:
 
         It is short only for endless code, as the machine may be busy.
         """
-        return 30 if _STATUS.get(self.code) != 504 else 1 if self.small else 2
+        return 30 if STATUS.get(self.code) != 504 else 1 if self.small else 2
 
     @property
     def memory_mb(self) -> int:
@@ -120,7 +121,7 @@ class Expected:
 
     def call(self, event: Json, user: str | None) -> int:
         """Add a call to the expected records, and return its expected HTTP status."""
-        status, lines = _STATUS.get(self.code, 200), list[str]()
+        status, lines = STATUS.get(self.code, 200), list[str]()
         if self.code == "allocator" and event.get("body", {}).get("mb", 128) > self.memory_mb:
             status = 507
         elif self.code == "query":

@@ -87,6 +87,11 @@ class Program:
             self._greeting = self._running().greeting
         return self._greeting
 
+    @property
+    def process_id(self) -> int:
+        """The process that answers. Raise FarmError if it does not start."""
+        return self._running().pid
+
     def close(self) -> None:
         """End the program and its guardian."""
         connection = self._connection
@@ -216,7 +221,8 @@ class Program:
         self._latest_ms = whole.time_ms
         try:
             with self._stopping_at_errors(whole):
-                line = connection.exchange(together.line_of(rounds), self.settings.call_seconds)
+                limit_s = self.settings.call_seconds + (self._own_limit_s or 0)
+                line = connection.exchange(together.line_of(rounds), limit_s)
                 if line.startswith(Status.FAIL.value):  # no caller has got this error
                     raise _crash_of(wire.reply_in(line).value)
                 answers = together.reply_in(line, rounds)

@@ -1,0 +1,1 @@
+"""The checks of a runtime that is the user's class or program, and no HTTP server."""
