@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import sys
 import types
@@ -71,6 +72,10 @@ class ProgramCode(Code):
             return f"See the operations of a {self.interface.name} in {languages.PAGE}"
         return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
 
+    def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
+        """Return the context in which a call may take this much longer, and else raises Overrun."""
+        return self.program.limited_to(seconds)
+
     def expect_stream(self, chunks: Sequence[bytes]) -> None:
         """Send all chunks in one request, which spares a round trip for each."""
         Remote.of(self.program, self.interface).expect_stream(chunks)
@@ -79,6 +84,16 @@ class ProgramCode(Code):
         """Close a parser in the program."""
         if isinstance(parser, RemoteObject):
             parser._close()
+
+    @property
+    def process_id(self) -> int:
+        """The process in which the code runs."""
+        return self.program.process_id
+
+    @property
+    def has_threads(self) -> bool:
+        """Whether the program takes the request for that."""
+        return self.program.greeting.has_threads
 
     def end_samples(self) -> None:
         """Raise FarmError if a sample has met an obstacle to any verdict, which it hides."""

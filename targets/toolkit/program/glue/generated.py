@@ -20,6 +20,7 @@ from fuzzfarm.targets.toolkit.program.settings import ProgramSettings
 
 _NOTICE: Final = "fuzzfarm writes this file before each build, so do not edit it."
 _COMMENT_OR_TEXT: Final = re.compile(r'(?s)//[^\n]*|/\*.*?\*/|"(?:[^"\\\n]|\\.)*"')
+_SHARED_RECEIVER: Final = re.compile(r"\s*(?:&\s*(?:'\w+\s+)?self|self\s*:\s*&\s*Self)\b")
 _GO_VERSION: Final = re.compile(r"(?m)^go (\d+)\.(\d+)")
 _GO_WITHOUT_VERSION: Final = (1, 16)
 """The version that the go command assumes for a module that states none."""
@@ -30,6 +31,8 @@ class _Definition(NamedTuple):
 
     name: str
     is_async: bool
+    borrows: bool
+    """Whether it is a method of Rust that takes `&self`."""
 
 
 def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
@@ -37,7 +40,7 @@ def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
     calls = pathlib.Path(program.project, program.glue)
     language = layout.language_of(calls)
     try:
-        source = _COMMENT_OR_TEXT.sub("", calls.read_text(encoding="utf-8", errors="replace"))
+        source = _source_of(calls)
         interface = _interface(program, interfaces, language, source)
         for file, text in _files(calls, language, interface, source).items():
             _write(file, text)
@@ -46,6 +49,21 @@ def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
             f"the glue of {program.subject} cannot be prepared: {error.filename}: "
             f"{error.strerror}: correct that, or its setting `glue`"
         ) from error
+
+
+def offered(program: ProgramSettings, interfaces: Sequence[Interface]) -> str:
+    """Return the name of the interface that the settings or the glue show, without a build."""
+    if program.operation or not program.glue:
+        return program.operation
+    calls = pathlib.Path(program.project, program.glue)
+    try:
+        return _interface(program, interfaces, layout.language_of(calls), _source_of(calls)).name
+    except (OSError, FarmError):  # the build reports the cause
+        return ""
+
+
+def _source_of(calls: pathlib.Path) -> str:
+    return _COMMENT_OR_TEXT.sub("", calls.read_text(encoding="utf-8", errors="replace"))
 
 
 def go_version(calls: pathlib.Path) -> tuple[int, ...]:
@@ -86,7 +104,8 @@ def _definitions(interface: Interface, language: str, source: str) -> dict[str, 
     for operation in interface.operations:
         if match := re.search(_pattern(operation, language), source):
             is_async = match[0].startswith("async")
-            found[operation.name] = _Definition(match["name"], is_async)
+            borrows = _SHARED_RECEIVER.match(source, match.end()) is not None
+            found[operation.name] = _Definition(match["name"], is_async, borrows)
     return found
 
 
@@ -124,6 +143,11 @@ def _files(
     files: dict[pathlib.Path, str] = {}
     if language == "rust":
         values["has_tokio"] = cargo_files.uses_tokio(calls.with_name(cargo_files.MANIFEST))
+        values["is_shared"] = interface.is_object and all(
+            definitions[operation.name].borrows
+            for operation in interface.operations
+            if operation.name in definitions and operation.method not in (*CONSTRUCTORS, CLOSE)
+        )
         files |= cargo_files.for_glue(calls.parent)
     if language == "go":
         values["go_version"] = go_version(calls)
