@@ -161,6 +161,8 @@ def _declarations(
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
     common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
+    thresholds = getattr(interface, "THRESHOLDS", ())
+    common += ((key, int, features.feature(0)) for key in thresholds)
     operations = getattr(interface, "OPERATIONS", ())
     if operations and not is_program:
         common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
@@ -177,6 +179,9 @@ def _declarations(
     for key in _ERRORS:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
+    for key in thresholds:
+        if number := values.pop(key.replace("_", "-")):
+            settings[key] = number
     if methods := values.pop(_METHODS, None):
         settings[contracts.METHOD_NAMES] = _methods(methods, operations, where)
     provides, lacks = (frozenset(values.pop(key)) for key in _TRAITS)

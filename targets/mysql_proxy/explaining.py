@@ -13,7 +13,7 @@ from fuzzfarm.targets.mysql_proxy import failures, spelling, stream
 from fuzzfarm.targets.mysql_proxy.failures import Evidence
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.session import steps
-from fuzzfarm.targets.mysql_proxy.transcript import Entry
+from fuzzfarm.targets.mysql_proxy.transcript import LOGIN, Entry
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -155,7 +155,10 @@ def _needs(failed: FailedCase, entries: Sequence[Entry]) -> list[str]:
         return [failures.UNREAD]
     if failed.check == "stream":
         return [last.step]
-    return [entry.step for entry in causes if entry.command or entry.label] or [last.step]
+    needs = [entry.step for entry in causes if entry.command]
+    if any(entry.step == LOGIN for entry in causes):  # only an unusual one is among the entries
+        needs.append("a login with another collation")
+    return needs or [last.step]
 
 
 EXPLAINER: Final = Explainer(assess, explain)

@@ -57,7 +57,9 @@ def of_cell(cell: bytes | None) -> str:
         return "NULL"
     if len(cell) > 4 * MOST_CHARACTERS:
         return f"{len(cell):,} bytes"
-    text = cell.decode("utf-8", "backslashreplace")
+    text = cell.decode("utf-8", "replace")
+    if "\0" in text or "\ufffd" in text:  # such as a number in the binary protocol
+        return f"x'{cell[: MOST_CHARACTERS // 2].hex()}'"
     if re.fullmatch(r"-?[0-9.]+", text):
         return text
     return repr(text if len(text) <= MOST_CHARACTERS else f"{text[:MOST_CHARACTERS]}…")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.sql.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, code_subject
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Suite, Target, code_subject
 
 GRAMMAR: Final = "fuzzfarm.targets.sql.inputs.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.inputs.grammar:BRIEF"
@@ -35,6 +35,10 @@ JSONPATHS: Final = Inputs(
     seeds="jsonpaths",
     dictionary=None,
 )
+THROUGHPUT: Final = {
+    "rate": "100,000 usual statements reach `min-rate`, if that is set",
+    "growth": "a byte takes at most 5 times as long in a statement 16 times as long",
+}
 
 TARGET = Target(
     subjects={
@@ -166,6 +170,13 @@ TARGET = Target(
             growth_share=0.2,
             timeout_s=10.0,
             weight=2.5,
+        ),
+        "throughput": Suite(
+            check="fuzzfarm.targets.sql.checks.throughput:check",
+            scenarios=tuple(THROUGHPUT),
+            summary="your normalizer reaches `min-rate`, and takes linear time on long statements",
+            thresholds=THROUGHPUT,
+            subjects=(CODE,),
         ),
         "sources": Fuzz(
             check="fuzzfarm.targets.sql.subjects.sqlparse_sources:check",

@@ -103,6 +103,8 @@ def _class_of_input(failed: FailedCase) -> InputClass:
     subject: Implementation = failed.subject
     if failed.check == "literals" and (pair := pairs.decode(failed.data)):
         return _class_of_pair(pair)
+    if failed.check == "throughput":
+        return InputClass.VALID
     if failed.check == "linear" and large_growth.requested(failed.data):
         return InputClass.EXTREME
     text, _ = read(failed.data)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
@@ -36,11 +36,17 @@ class OwnNormalizer(Implementation):
     field: int | None
     """The position of the digest among the parts of a result that is a record."""
     may_return_none: bool
+    min_rate: int = 0
+    """The statements per second that the suite `throughput` demands, or 0."""
+
+
+def adapt(settings: Mapping[str, Any]) -> OwnNormalizer:
+    """Return the user's normalizer as a subject."""
+    return dataclasses.replace(_sampled(settings), min_rate=settings.get("min_rate", 0))
 
 
 @adapter("sql", SHAPES)
-def adapt(sampler: Sampler) -> Implementation:
-    """Return the user's normalizer as a subject."""
+def _sampled(sampler: Sampler) -> OwnNormalizer:
     code = sampler.code
     results = [sampler.sample(text, shape=_CALL) for text in SAMPLES]
     field = sampler.choose(_shapes(results), code.missing_method())
