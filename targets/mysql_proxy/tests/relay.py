@@ -1,17 +1,34 @@
 """A proxy that gives each client its own server connection: `relay.py PORT SERVER_PORT OPTIONS`.
 
-OPTIONS is a JSON file. `slots` limits the clients, and `beyond` is the fate of a further one. The
-other keys inject bugs.
+OPTIONS is a JSON file. `slots` limits the clients, and `beyond` is the fate of a further one.
+With `max_digests`, it counts the aliases of SELECTs, and answers `SHOW DIGESTS`. The other keys
+inject bugs.
 """
 
 import asyncio
+import collections
 import contextlib
 import json
 import pathlib
+import re
 import sys
 
 FULL = b"\xff\x10\x04#08004Too many connections"
 QUIT = b"\1\0\0\0\1"
+COUNTS = collections.Counter()
+
+
+def counted(data):
+    """Count a query, or replace the request for the counts with a query that returns them."""
+    if data[5:] == b"SHOW DIGESTS":
+        rows = [f"SELECT '{name}', {count}" for name, count in COUNTS.items()]
+        query = b"\3" + " UNION ALL ".join(["SELECT 'other', 1", *rows]).encode()
+        return len(query).to_bytes(3, "little") + b"\0" + query
+    if alias := re.search(rb" AS (\w+)$", data):
+        name = alias[1].decode()
+        if name in COUNTS or len(COUNTS) + 1 < OPTIONS["max_digests"]:
+            COUNTS[name] += 1 + (COUNTS.total() == OPTIONS.get("counts_twice"))
+    return data
 
 
 async def copy(reader, writer, edit):
@@ -36,6 +53,8 @@ async def serve(reader, writer):
         has_quit |= data == QUIT
         if any(word.encode() in data for word in OPTIONS.get("drops", ())):
             return None
+        if "max_digests" in OPTIONS:
+            data = counted(data)
         for old, new in OPTIONS.get("rewrites", {}).items():
             data = data.replace(old.encode(), new.encode())
         return b"" if any(word.encode() in data for word in OPTIONS.get("ignores", ())) else data

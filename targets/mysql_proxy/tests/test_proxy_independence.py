@@ -11,9 +11,18 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.mysql_proxy import TARGET, endings, explaining, integration, stands, stream
+from fuzzfarm.targets.mysql_proxy import (
+    TARGET,
+    endings,
+    explaining,
+    integration,
+    own_statistics,
+    stands,
+    stream,
+)
 from fuzzfarm.targets.mysql_proxy.session import statements
 from fuzzfarm.targets.mysql_proxy.session.steps import machine
+from fuzzfarm.targets.mysql_proxy.statistics import check as check_statistics
 from fuzzfarm.targets.mysql_proxy.tests.test_proxy_configured import rig_of
 from fuzzfarm.targets.mysql_proxy.tests.test_proxy_servers import one, send
 from fuzzfarm.targets.toolkit import faults, scenario
@@ -130,13 +139,12 @@ def test_correct_proxies_survive_every_ending(rig, name):
 
 
 @pytest.mark.parametrize("settings", [{"connections": 20}, {}])
-def test_a_connection_that_each_quit_loses_is_missed(relay, settings):
+def test_a_connection_that_each_quit_loses_is_missed(relay, monkeypatch, settings):
     rig = relay(settings, slots=20, beyond="error", leaks_on_quit=True)
     assert not failures_of(endings.check, rig, b"close")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(stands.Stand, "patience", 1)
-        with pytest.raises(Violation, match="quit after a read: .* error 1040 at the login"):
-            endings.check(b"quit", rig)
+    monkeypatch.setattr(stands.Stand, "patience", 1)
+    with pytest.raises(Violation, match=r"quit after a read: .* error 1040 at the login"):
+        endings.check(b"quit", rig)
 
 
 def test_an_ending_is_judged_at_each_moment(rig):
@@ -182,6 +190,33 @@ def test_a_pool_that_differs_from_its_settings_is_a_bug(
 ):
     with pytest.raises(Violation, match=problem):
         integration.check(b"pool 0.3", relay({"connections": declared}, slots=8, beyond=beyond))
+
+
+def counting(connections=0):
+    source = {"query": "SHOW DIGESTS", "max_digests": 10}
+    return {"connections": connections, "scenarios": {"statistics": source}}
+
+
+@pytest.mark.parametrize(("declared", "beyond"), [(4, "error"), (0, "dropped"), (0, "waits")])
+def test_statements_are_counted_through_a_small_pool(relay, declared, beyond):
+    rig = relay(counting(declared), slots=declared or 8, beyond=beyond, max_digests=10)
+    summary = check_statistics(b"threads 0.05", rig)
+    assert f"500 statements over 5 digests from 100 clients, {declared or 8} of them" in summary
+    assert check_statistics(b"cap", rig) == "at most 10 entries for 20 digests"
+
+
+@pytest.mark.parametrize(
+    ("name", "problem", "expected"),
+    [(b"threads 0.05", "wrong counts", "100 for SELECT"), (b"cap", "of entries", "at most 10")],
+)
+def test_a_wrong_count_and_an_exceeded_cap_are_bugs(relay, monkeypatch, name, problem, expected):
+    monkeypatch.setattr(own_statistics, "SETTLE_S", 0.1)
+    rig = relay(counting(), max_digests=11, counts_twice=50)
+    with pytest.raises(Violation, match=problem) as raised:
+        check_statistics(name, rig)
+    lines, explanation = shown("statistics", rig, raised.value)
+    assert "> (reads SHOW DIGESTS after " in lines[-2]
+    assert explanation.expected.startswith(expected)
 
 
 def test_a_session_is_shown_as_its_fewest_statements(rig):

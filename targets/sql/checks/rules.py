@@ -110,15 +110,3 @@ LINEAR: Final = Rule(
     Severity.RESOURCES,
     needs=("linear",),
 )
-MIN_RATE: Final = Rule(
-    "min-rate",
-    "In the suite `throughput`, usual statements reach the rate that `min-rate` sets.",
-    DECLARED,
-    Severity.RESOURCES,
-)
-LONG_STATEMENTS: Final = Rule(
-    "long-statements",
-    "In the suite `throughput`, the time for a usual statement grows linearly with its length.",
-    "the interface of the target",
-    Severity.RESOURCES,
-)

@@ -15,7 +15,6 @@ from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit.program_code import ProgramCode
-from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
 from fuzzfarm.targets.support.errors import FarmError
@@ -23,7 +22,17 @@ from fuzzfarm.targets.support.platform import host, procfs
 from fuzzfarm.targets.toolkit import attempts, cpu_time, machine_load, scenario
 from fuzzfarm.targets.toolkit.growth import Growth, Scales
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
+MIN_RATE: Final = Rule(
+    "min-rate", "Usual statements reach the rate in `min-rate`.", DECLARED, Severity.RESOURCES
+)
+LONG_STATEMENTS: Final = Rule(
+    "long-statements",
+    "The time for a usual statement grows linearly with its length.",
+    "the suite `throughput`",
+    Severity.RESOURCES,
+)
 STATEMENTS: Final = 100_000
 BATCH: Final = 500
 MOST_S: Final = 60.0
@@ -143,7 +152,7 @@ def _rate(subject: OwnNormalizer, scale: float) -> str:
     if not subject.min_rate:
         return f"{text}; set min-rate to fail below a rate"
     factor = (call_s - pipe_s) * subject.min_rate
-    with rules.MIN_RATE:
+    with MIN_RATE:
         if factor > 1:
             machine_load.Baseline().excuse_cpu(factor, text)
             attempts.record(None)  # no single call is to blame
@@ -156,7 +165,7 @@ def _rate(subject: OwnNormalizer, scale: float) -> str:
 def _growth(subject: OwnNormalizer) -> str:
     ratios = []
     for name, growth in _LONG.items():
-        with scenario.separately(), rules.LONG_STATEMENTS:
+        with scenario.separately(), LONG_STATEMENTS:
             if timing := _timing_of_longest(subject, growth):
                 ratios.append(timing.ratio)
                 if timing.ratio > MOST_RATIO and timing.seconds >= LEAST_S:
