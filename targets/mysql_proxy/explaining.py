@@ -82,8 +82,11 @@ def _shortest(
             seen[tuple(chosen)] = failures.evidence_of(violation)
             raise
 
-    found = conversations.shortest(failed, rig.name, items, play_anew)
-    return None if found is None else (found[0], seen[found[0]])
+    # Each attempt restarts the proxy, so the time may not suffice to reach the likeliest answer.
+    for start in dict.fromkeys((items[-1:], items[:])):
+        if found := conversations.shortest(failed, rig.name, start, play_anew):
+            return found[0], seen[found[0]]
+    return None
 
 
 def _reduced_session(failed: FailedCase, rig: Rig) -> Evidence | None:
