@@ -27,7 +27,7 @@ MOST_ENTRIES: Final = 14
 
 def assess(failed: FailedCase) -> Assessment | None:
     """Return the broken rule, or None for a failure that no client of a proxy has seen."""
-    evidence = _evidence(failed)
+    evidence = failures.evidence_of(failed.error)
     if evidence.blamed is None:
         return None
     return Assessment(rule=evidence.rule)
@@ -36,7 +36,7 @@ def assess(failed: FailedCase) -> Assessment | None:
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the fewest statements that show the failure."""
     rig: Rig = failed.subject
-    evidence = _evidence(failed)
+    evidence = failures.evidence_of(failed.error)
     conversation = Conversation(rig.name)
     if failed.check in _SEARCHES:
         rig.is_reducing = True
@@ -52,10 +52,6 @@ def explain(failed: FailedCase) -> Explanation | None:
     for entry in entries:
         _add(conversation, entry, numbers)
     return conversation.explanation(_summary(failed), _needs(failed, entries))
-
-
-def _evidence(failed: FailedCase) -> Evidence:
-    return failures.evidence_of(failed.violation) if failed.violation else Evidence()
 
 
 def _summary(failed: FailedCase) -> str:
@@ -91,7 +87,7 @@ def _shortest(
 
 def _reduced_session(failed: FailedCase, rig: Rig) -> Evidence | None:
     """Remove steps of the state machine, and then single statements of the remaining ones."""
-    taken = _evidence(failed).steps
+    taken = failures.evidence_of(failed.error).steps
 
     def play(chosen: Sequence[int], kept: Sequence[int] | None = None, column: str = "") -> None:
         for violation in steps.replay(rig, [taken[index] for index in chosen], kept, column):
@@ -153,7 +149,7 @@ def _needs(failed: FailedCase, entries: Sequence[Entry]) -> list[str]:
     """Return what causes the failure: the steps before the one that shows it, or else that one."""
     *causes, last = entries
     if failed.check not in _SEARCHES:
-        return [_evidence(failed).cause or last.step]
+        return [failures.evidence_of(failed.error).cause or last.step]
     if any(entry.is_unread for entry in causes):
         return [failures.UNREAD]
     if failed.check == "stream":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -11,7 +12,7 @@ from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy import rules
 from fuzzfarm.targets.mysql_proxy.client import NoRowError
 from fuzzfarm.targets.mysql_proxy.tables import LockedError
-from fuzzfarm.targets.mysql_proxy.transcript import LOGIN, Entry
+from fuzzfarm.targets.mysql_proxy.transcript import LOGIN, Entry, Transcript
 from fuzzfarm.targets.toolkit.oracles import Violation, extended
 from fuzzfarm.targets.toolkit.rules import Rule
 
@@ -48,9 +49,23 @@ class Evidence:
     """For `session`: the name of the column that has a wrong value."""
 
 
-def evidence_of(violation: Violation) -> Evidence:
-    """Return the evidence of a violation, which is empty if it has none."""
-    return violation.facts if isinstance(violation.facts, Evidence) else Evidence()
+def evidence_of(error: BaseException) -> Evidence:
+    """Return the evidence of an error, which is empty if it has none."""
+    if isinstance(error, Violation) and isinstance(error.facts, Evidence):
+        return error.facts
+    return Evidence()
+
+
+def with_evidence(violation: Violation, transcript: Transcript) -> Violation:
+    """Attach the transcript so far to a violation, and return that. It blames the last entry."""
+    evidence = evidence_of(violation)
+    # Entries that still wait would change when their connections are closed.
+    copies = {entry: copy.copy(entry) for entry in transcript.entries}
+    blamed = evidence.blamed or next(reversed(copies), None)
+    if blamed is not None:
+        blamed = copies.get(blamed, blamed)
+    violation.facts = dataclasses.replace(evidence, blamed=blamed, entries=(*copies.values(),))
+    return violation
 
 
 def at_step(violation: Violation, step: str, place: str = "") -> Violation:
@@ -59,13 +74,26 @@ def at_step(violation: Violation, step: str, place: str = "") -> Violation:
     The key without them stays an alias.
     """
     suffix = f" at {step}" if step else ""
-    named = extended(violation, suffix, key=f"{suffix} in {place}" if place else suffix)
-    named.former_key = violation.oracle
-    return named
+    located = extended(violation, suffix, key=f"{suffix} in {place}" if place else suffix)
+    located.former_key = violation.oracle
+    return located
 
 
-def of_error(error: BaseException, blamed: Entry | None, place: str) -> Violation | None:
-    """Return the violation that an error of a client indicates, or None for any other error."""
+def named(error: BaseException, transcript: Transcript, place: str) -> BaseException:
+    """Return the violation that an error of a client indicates, and any other error as it is."""
+    blamed = transcript.with_error(error)
+    if isinstance(error, NoReplyError) and (blamed := transcript.longest_waiting()):
+        error = blamed.error or error  # a client that is still being turned away
+        blamed.outcome = blamed.outcome or "(no reply)"
+    elif isinstance(error, NoRowError):
+        blamed = next(reversed(transcript.entries), None)
+    found = _of_error(error, blamed, place) or error
+    if not isinstance(found, Violation):
+        return found
+    return with_evidence(found, transcript).with_traceback(None)  # only the event loop's frames
+
+
+def _of_error(error: BaseException, blamed: Entry | None, place: str) -> Violation | None:
     expected, detail = "a reply", ""
     match error:
         case NoReplyError():

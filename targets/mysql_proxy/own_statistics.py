@@ -20,7 +20,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy import crowds, rules, suites
 from fuzzfarm.targets.mysql_proxy.client import Client
-from fuzzfarm.targets.mysql_proxy.failures import Evidence
+from fuzzfarm.targets.mysql_proxy.failures import Evidence, with_evidence
 from fuzzfarm.targets.mysql_proxy.line import HOST
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.transcript import Entry
@@ -144,11 +144,12 @@ class _Scenarios:
                         raise
                     self._refused[digest] += 1
 
-        self._rig.tolerates_drops = True  # `integration` judges those, and they must not hide this
+        # `integration` judges dropped clients, and they must not hide a wrong count.
+        self._rig.admission.tolerates_drops = True
         try:
             at_once = await crowds.serve(self._rig, clients, crowds.READ, work)
         finally:
-            self._rig.tolerates_drops = False
+            self._rig.admission.tolerates_drops = False
         return (
             f"{self._answered.total():,} statements over {digests} digests "
             f"from {clients} clients, {len(at_once)} of them at once"
@@ -190,7 +191,7 @@ class _Scenarios:
         facts = Evidence(expected, transcript.add(reading), rule=rules.COUNTS)
         summary = f"statistics: wrong {what}"
         violation = Violation(summary, expected=expected, actual=actual, facts=facts)
-        return self._rig.with_evidence(violation)
+        return with_evidence(violation, transcript)
 
     async def _size_at_rest(self) -> int:
         """Return the number of digests, with those of a client's start, once it stays the same."""

@@ -5,22 +5,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import copy
-import dataclasses
-import itertools
 import os
-import time
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.mysql.reference.results import ServerError
 from fuzzfarm.targets.mysql_proxy import crowds, failures, spelling
 from fuzzfarm.targets.mysql_proxy import line as wire
-from fuzzfarm.targets.mysql_proxy.client import Client, NoRowError, give_way
+from fuzzfarm.targets.mysql_proxy.admission import Admission
+from fuzzfarm.targets.mysql_proxy.client import Client, give_way
 from fuzzfarm.targets.mysql_proxy.failures import NoReplyError
 from fuzzfarm.targets.mysql_proxy.stands import Stand
 from fuzzfarm.targets.mysql_proxy.tables import Tables
-from fuzzfarm.targets.mysql_proxy.transcript import Entry, Transcript
+from fuzzfarm.targets.mysql_proxy.transcript import Transcript
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -70,10 +67,8 @@ class Rig(Running):
         """The running check, with its scenario if it has one."""
         self.is_reducing = False
         """Whether only a known failure is sought, so that a hasty verdict does no harm."""
-        self.tolerates_drops = False
-        """Whether a proxy may silently drop new clients without a declared limit."""
+        self.admission = Admission(self)
         self._probed: int | None = None
-        self._arriving = 0
         self._hung: set[str] = set()
         self._direct: list[Client] = []
         self._lasting: list[Client] = []
@@ -121,7 +116,7 @@ class Rig(Running):
         except Exception as error:  # the proxy is gone, so the next test case needs a new stand
             if isinstance(error, ServerFailure):
                 error.facts = failures.Evidence(ALIVE)
-                self.with_evidence(error)
+                failures.with_evidence(error, self.transcript)
             self.close()
             raise
 
@@ -152,16 +147,14 @@ class Rig(Running):
         except BaseException as error:
             bugs, self._bugs = self._bugs, []
             watching = self._watching.pop_all()
-            named = bugs[0] if bugs else self._named(error)
+            named = bugs[0] if bugs else failures.named(error, self.transcript, self.place)
             try:
                 with watching:  # the report of a proxy that has died replaces the error
                     raise named from None
             except ServerFailure as death:
-                blamed = (
-                    failures.evidence_of(named).blamed if isinstance(named, Violation) else None
-                )
+                blamed = failures.evidence_of(named).blamed
                 death.facts = failures.Evidence(ALIVE, blamed)
-                self.with_evidence(death)
+                failures.with_evidence(death, self.transcript)
                 raise
             finally:
                 self.close()  # any connection may be in the middle of a command
@@ -183,42 +176,9 @@ class Rig(Running):
         loop.close()
         self._loop = None
 
-    def with_evidence(self, violation: Violation) -> Violation:
-        """Attach the transcript so far to a violation, and return that."""
-        evidence, entries = failures.evidence_of(violation), self.transcript.entries
-        # Entries that still wait would change when their connections are closed.
-        copies = {entry: copy.copy(entry) for entry in entries}
-        blamed = evidence.blamed or next(reversed(entries), None)
-        if blamed is not None:
-            blamed = copies.get(blamed, blamed)
-        violation.facts = dataclasses.replace(evidence, blamed=blamed, entries=(*copies.values(),))
-        return violation
-
     async def connect(self, collation: int = wire.UTF8, *, first: Sequence[str] = ()) -> Client:
-        """Return a new client of the proxy, which has sent the statements in `first`.
-
-        While the pool may be full, a client that is turned away tries again. If that never ends,
-        `run` reports the refusal.
-        """
-        login = self.transcript.add_login()
-        if collation != wire.UTF8:
-            login.action = f"{login.action} with the collation {collation}"
-        self._arriving += 1
-        try:
-            for attempt in itertools.count(1):
-                began_s = time.monotonic()
-                try:
-                    client = await self._admitted(login, collation, first)
-                    break
-                except (ServerError, ConnectionError) as error:
-                    login.outcome = error
-                    if not self._is_turned_away(error, time.monotonic() - began_s):
-                        raise
-                await asyncio.sleep(min(attempt * 0.005, 0.2))
-        finally:
-            self._arriving -= 1
-            login.is_waiting = False
-        login.outcome = client.welcome
+        """Return a new client of the proxy, which has sent the statements in `first`."""
+        client = await self.admission.connect(collation, first)
         self.clients.append(client)
         return client
 
@@ -263,57 +223,6 @@ class Rig(Running):
             self._probed = served if served < PROBED_CLIENTS else 0
         self.close()
 
-    def _others(self) -> int:
-        """Return the number of clients that compete with one that is connecting."""
-        return self._arriving - 1 + sum(client.line.is_open for client in self.clients)
-
-    async def _admitted(self, login: Entry, collation: int, first: Sequence[str]) -> Client:
-        client = await self.stand.endpoints.connect(self.stand.endpoints.proxy, collation)
-        client.transcript, client.latest = self.transcript, login
-        # Some proxies accept any login, and take a server connection for the first statement.
-        may_be_full = self.server is not None and 0 < self.capacity <= self._others() + 1
-        try:
-            for statement in first or (crowds.READ if may_be_full else ()):
-                await client.rows(statement)
-        except BaseException:
-            client.line.abort()
-            raise
-        if not first:
-            client.latest = login
-        return client
-
-    def _is_turned_away(self, error: Exception, waited_s: float) -> bool:
-        """Return whether a full pool may explain why a new client has failed."""
-        if self.server is None or isinstance(error, ConnectionRefusedError):
-            return False
-        if isinstance(error, ServerError):
-            return crowds.means_full(error) or self._others() > 0
-        # A silent drop needs a known limit, or else a wait that looks like a pool's timeout.
-        is_excused = self.tolerates_drops or waited_s >= crowds.QUIET_S
-        return bool(self.capacity) or (self._others() > 0 and is_excused)
-
-    def _named(self, error: BaseException) -> BaseException:
-        """Convert an error that a client received into the Violation that it indicates."""
-        blamed = self.transcript.with_error(error)
-        if isinstance(error, NoReplyError):
-            blamed = self._longest_waiting()
-            if blamed is not None:
-                error = blamed.error or error  # a client that is still being turned away
-                blamed.outcome = blamed.outcome or "(no reply)"
-        elif isinstance(error, NoRowError):
-            blamed = next(reversed(self.transcript.entries), None)
-        named = failures.of_error(error, blamed, self.place) or error
-        if not isinstance(named, Violation):
-            return named
-        return self.with_evidence(named).with_traceback(None)  # it has only the event loop's frames
-
-    def _longest_waiting(self) -> Entry | None:
-        """Return the entry to blame for a hang. A login also waits for its first statements."""
-        waiting = self.transcript.waiting()
-        if not waiting or waiting[0].error:
-            return next(iter(waiting), None)
-        return [entry for entry in waiting if entry.client == waiting[0].client][-1]
-
     async def _open(self) -> None:
         await self.stand.open()
         endpoints = self.stand.endpoints
@@ -351,7 +260,7 @@ class Rig(Running):
             moved = sum(one.line.received_bytes for one in (*self.clients, *self._lasting))
             moved += sum(tap.moved_bytes for tap in self.stand.taps)
             looks, before = looks + 1 if moved == before and not self._sleepers else 1, moved
-            blamed = self._longest_waiting()
+            blamed = self.transcript.longest_waiting()
             step = blamed.step if blamed else ""
             if looks % int(self._patience_s(step) * LOOKS) == 0:
                 self.stand.examine()

@@ -136,6 +136,13 @@ class Transcript:
         """Return the entries that have not ended."""
         return [entry for entry in self.entries if entry.is_waiting]
 
+    def longest_waiting(self) -> Entry | None:
+        """Return the entry to blame for a hang. A login also waits for its first statements."""
+        waiting = self.waiting()
+        if not waiting or waiting[0].error:
+            return next(iter(waiting), None)
+        return [entry for entry in waiting if entry.client == waiting[0].client][-1]
+
     def with_error(self, error: BaseException) -> Entry | None:
         """Return the entry that an error has ended, or None."""
         return next((entry for entry in reversed(self.entries) if entry.error is error), None)

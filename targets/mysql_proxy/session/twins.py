@@ -225,7 +225,7 @@ class Twins:
         violation.facts = dataclasses.replace(
             failures.evidence_of(violation), statements=self._shared.statements
         )
-        self._shared.differences.append(self._rig.with_evidence(violation))
+        self._shared.differences.append(failures.with_evidence(violation, self._rig.transcript))
 
     def _judge_server(self, text: str, server_id: bytes | None) -> None:
         """Record a failure if the wrong server answered a read."""
