@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.references import load
 
 pytestmark = pytest.mark.integration
 
-TARGETS = ("sql", "resp", "path", "mysql", "wasm", "kv", "gossip", "scheduler")
+TARGETS = ("sql", "resp", "path", "mysql", "wasm", "kv", "gossip", "scheduler", "functions")
 TEXTS = ("", 'a"\\\n\r\t\0001??/', "é\u200b\U000e0001\x7f", "(" * 200 + "1", "a" + "b" * 300 + "c")
 DATA = (b"", bytes(range(256)), b"\xff1a", b"*1\r\n" * 100 + b":0", b"x" + b"\0" * 300)
 

@@ -36,6 +36,7 @@ class Configured(remote.Remote):
             key = remote.signing_key(settings.address, settings)
             remote.greet(settings.address, key, remote.CHECK_THE_KEY)
         super().__init__(settings.address, key)
+        self.name = settings.name
         self._server = open_server(settings, prepare=lambda _folder: {"key": key})
         self._lock = threading.Lock()
         self._loss: Exception | None = None

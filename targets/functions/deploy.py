@@ -24,6 +24,7 @@ ENDS: Final = (200, 403, 500, 504, 507)
 def check(data: bytes, runtime: Runtime) -> None:
     """Deploy `data`, and check the verdict, the reported hash and the status of one call."""
     with runtime.watch():
+        runtime.begin_recording()
         _check(data, runtime)
 
 
@@ -65,6 +66,7 @@ def _check(data: bytes, runtime: Runtime) -> None:
             runtime.deploy("b", _padded(data, LARGEST_BYTES + 1)).expect(413, "deploy: above 10 MB")
             runtime.deploy("b", _padded(data, LARGEST_BYTES)).expect(201, "deploy: exactly 10 MB")
     finally:
+        runtime.end_recording()
         # This error would hide the crash of a module that killed the runtime.
         with contextlib.suppress(ServerGoneError):
             for name in "ab":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from fuzzfarm.targets.functions import requests
 from fuzzfarm.targets.functions.own import explaining
 from fuzzfarm.targets.functions.subjects.code import OwnRuntime
 from fuzzfarm.targets.kit.races import burst_check
@@ -22,7 +23,8 @@ _SUITES: Final = ("stress", "bench")
 
 def assess(failed: FailedCase) -> Assessment | None:
     """Classify the input. The measurements of a suite need no explanation."""
-    if failed.check in _SUITES or not isinstance(failed.subject, OwnRuntime):
+    is_users = isinstance(failed.subject, OwnRuntime) or getattr(failed.subject, "name", "")
+    if failed.check in _SUITES or not is_users:
         return None
     if failed.check == "deploy" and isinstance(verdict(failed.data), str):
         return Assessment(InputClass.MALFORMED)
@@ -31,6 +33,8 @@ def assess(failed: FailedCase) -> Assessment | None:
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the calls that have failed."""
+    if not isinstance(failed.subject, OwnRuntime):
+        return requests.explain(failed)
     if isinstance(failed.facts, Tally):
         return burst_check.explain(failed.facts)
     return explaining.explain(failed, failed.subject)

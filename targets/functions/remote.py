@@ -126,7 +126,9 @@ def at_address(address: str) -> Remote:
     """
     key = signing_key(address, attached_servers.at(address, "functions"))
     greet(address, key, CHECK_THE_KEY)
-    return Remote(address, key)
+    runtime = Remote(address, key)
+    runtime.name = address
+    return runtime
 
 
 def signing_key(address: str, entry: ServerSettings | None) -> str:

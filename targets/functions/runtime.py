@@ -12,10 +12,11 @@ import dataclasses
 import json
 import re
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.tokens import SERVICE, token
+from fuzzfarm.targets.toolkit import attempts, notes
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.leftovers import worker_tag
@@ -68,6 +69,16 @@ class Response:
         return f"{self.request} returned {self.body[:200]!r}"
 
 
+class Exchange(NamedTuple):
+    """A request below `ROOT` with its response, which is None if there was none."""
+
+    method: str
+    path: str
+    body: object
+    user: str | None
+    response: Response | None = None
+
+
 class Runtime(Running, abc.ABC):
     """A runtime whose tokens are signed with `key`."""
 
@@ -75,8 +86,12 @@ class Runtime(Running, abc.ABC):
     """The runtime's time in seconds since 1970, or None if `elapse` cannot move its clock."""
     patience_s = 20.0
     """The seconds to wait for the record of a triggered call."""
+    name = ""
+    """The name of the server in a finding, if it is the user's."""
     silent_s = 40
     """The seconds without an HTTP response after which the runtime counts as hanging."""
+
+    _exchanges: list[Exchange] | None = None
 
     def __init__(self, key: str) -> None:
         self.key = key
@@ -114,6 +129,7 @@ class Runtime(Running, abc.ABC):
 
     def clear(self) -> None:
         """Remove the functions and tables of this process."""
+        self.end_recording()
         if self._has_sql:
             for table in TABLES:
                 self.sql(f"DROP TABLE IF EXISTS {self.named(table)}")
@@ -125,24 +141,50 @@ class Runtime(Running, abc.ABC):
     def case(self) -> Iterator[None]:
         """Watch one test case, and remove its functions and tables when the context exits."""
         with self.watch():
+            self.begin_recording()
             try:
                 yield
             finally:
                 self.clear()
+
+    def begin_recording(self) -> None:
+        """In a replay, keep the requests from now on for `FailedCase.attempt`."""
+        self._exchanges = [] if notes.is_recording() else None
+        attempts.record(self._exchanges)
+
+    def end_recording(self) -> None:
+        """Leave out the requests that only clean up."""
+        self._exchanges = None
 
     def named(self, name: str) -> str:
         """Return the name of a function or table with this process's prefix."""
         return f"fuzzfarm_{worker_tag()}_{name}"
 
     def ask(
-        self, method: str, path: str, body: object = b"", user: str | None = SERVICE
+        self,
+        method: str,
+        path: str,
+        body: object = b"",
+        user: str | None = SERVICE,
+        bearer: str = "",
     ) -> Response:
-        """Send a request to a path under `ROOT`. A body that is not bytes is encoded as JSON."""
+        """Send a request to a path under `ROOT`. A body that is not bytes is encoded as JSON.
+
+        With the token `bearer`, `user` only describes that.
+        """
         headers = {"content-type": "application/json"}
         if user is not None:
-            headers["authorization"] = f"Bearer {token(user, self.key)}"
+            headers["authorization"] = f"Bearer {bearer or token(user, self.key)}"
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
-        return Response(*self.send(method, ROOT + path, headers, data), f"{method} {ROOT}{path}")
+        response = None
+        try:
+            response = Response(
+                *self.send(method, ROOT + path, headers, data), f"{method} {ROOT}{path}"
+            )
+            return response
+        finally:
+            if self._exchanges is not None:
+                self._exchanges.append(Exchange(method, path, body, user, response))
 
     def deploy(self, name: str, wasm: bytes, **fields: object) -> Response:
         """Deploy a module and return the response. The default trigger is HTTP."""

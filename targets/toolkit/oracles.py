@@ -70,6 +70,7 @@ class Violation(AssertionError):
         self.oracle = oracle if key is None else key
         self.summary = oracle
         self.detail = detail
+        self.expected = "" if expected is _ABSENT else shown(expected)
         self.owed = owed
         self.facts = facts
         if self.oracle != oracle:

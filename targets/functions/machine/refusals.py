@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 import time
 from typing import Final
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.machine.model import Json
-from fuzzfarm.targets.functions.runtime import ROOT, Response, Runtime, encoded
+from fuzzfarm.targets.functions.runtime import Response, Runtime, encoded
 from fuzzfarm.targets.functions.tokens import SERVICE, timed_token, token
 
 FIELDS: Final[dict[str, list[Json]]] = {
@@ -59,7 +60,7 @@ def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
 
 
 def _require_rights(runtime: Runtime, name: str) -> None:
-    forged = {"authorization": f"Bearer {token(SERVICE, 'another key' * 3)}"}
+    forged = token(SERVICE, "another key" * 3)
     for method, path in (
         ("GET", f"{name}/logs"),
         ("PATCH", name),
@@ -74,10 +75,7 @@ def _require_rights(runtime: Runtime, name: str) -> None:
         runtime.ask(method, path, {}, "alice").expect(
             403, "machine: managing functions as a user", key="machine: a user manages functions"
         )
-        response = Response(
-            *runtime.send(method, ROOT + path, forged, b"{}"), f"{method} {ROOT}{path}"
-        )
-        response.expect(
+        runtime.ask(method, path, {}, f"{SERVICE}, signed with another key", forged).expect(
             401, "machine: a forged token", key="machine: a token with another signature"
         )
 
@@ -88,10 +86,9 @@ def _require_token_times(runtime: Runtime, name: str, *, exists: bool) -> None:
     before, after = now_s - LEEWAY_S, now_s + LEEWAY_S
 
     def ask(method: str, path: str, user: str, times: dict[str, int]) -> Response:
-        headers = {"content-type": "application/json"}
-        headers["authorization"] = f"Bearer {timed_token(user, runtime.key, **times)}"
-        found = runtime.send(method, ROOT + path, headers, b"{}")
-        return Response(*found, f"{method} {ROOT}{path} with the claims {times} at time {now_s}")
+        sender = f"{user}, with the claims {times} at time {now_s}"
+        response = runtime.ask(method, path, {}, sender, timed_token(user, runtime.key, **times))
+        return dataclasses.replace(response, request=f"{response.request} as {sender}")
 
     ask("GET", name, SERVICE, {"nbf": before, "exp": after}).expect(
         200 if exists else 404, "machine: a token within its validity period"

@@ -42,6 +42,7 @@ class Functions(RuleBasedStateMachine):
         self.last_id = 0
         self._watching = contextlib.ExitStack()
         self._watching.enter_context(self.runtime.watch())
+        self.runtime.begin_recording()
 
     def teardown(self) -> None:
         """Remove the functions and tables of this test case."""

@@ -10,6 +10,7 @@ import pytest
 from fuzzfarm.targets.functions import configured, deploy
 from fuzzfarm.targets.functions.machine.steps import machine
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.tests import findings
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
@@ -46,3 +47,32 @@ def test_a_process_crash_is_reported_and_the_runtime_restarts(started):
 def test_a_runtime_with_the_wrong_key_is_a_configuration_error(started):
     with pytest.raises(FarmError, match=r"rejects fuzzfarm's token.*\{key\}"):
         deploy.check(b"(module)", started)
+
+
+@pytest.mark.integration
+def test_a_finding_shows_the_requests_of_its_function(monkeypatch):
+    monkeypatch.delenv("FUNCTIONS_KEY", raising=False)
+    command = (*COMMAND, "--folder={dir}", "--fault=disabled-is-500")
+    settings = ServerSettings("mine", command=command, environment={"FUNCTIONS_KEY": "{key}"})
+    runtime = configured.server({"server": dataclasses.asdict(settings)})
+
+    def play():
+        state = machine(runtime)()
+        try:
+            state.begin("hello", "http")
+            state.deploy("b", "panic", "http", small=True)
+            state.switch("a")
+            state.is_as_expected()
+            state.invoke("a", ["alice"], 0)
+        finally:
+            state.teardown()
+
+    try:
+        found = findings.demonstrated("functions", "machine", b"", runtime, play, [])
+    finally:
+        runtime.close()
+        runtime._server.stop()
+    methods = [step.code.split()[:2] for step in found.session]
+    assert methods == [["mine>", "POST"], ["mine>", "PATCH"], ["mine>", "POST"]]
+    assert '"wasm": "<hello>"' in found.session[0].code
+    assert (found.session[-1].outcome[:3], found.expected) == ("500", "404")

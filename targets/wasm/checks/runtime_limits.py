@@ -13,7 +13,9 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Overrun, Violation
+from fuzzfarm.targets.toolkit.owed import Holds
 from fuzzfarm.targets.toolkit.program.outcomes import Cause, ProgramCrash
+from fuzzfarm.targets.toolkit.rules import Rule
 from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.checks.rules import MEMORY_LIMIT, RECOVERS, REPORTS_TRAPS, TIME_LIMIT
 from fuzzfarm.targets.wasm.inputs.module import FUNCTION, PAGE_BYTES, Module
@@ -32,13 +34,18 @@ from fuzzfarm.targets.wasm.subjects.runtime import (
 SHORT_MS: Final = 50
 PAGES: Final = MEMORY_BYTES // PAGE_BYTES
 MOST_CALLS: Final = 4
+_SUCCESS: Final = Holds(
+    "result is not False", wording=f"a success, as the module needs only {MEMORY_BYTES >> 21} MiB"
+)
+_WITHIN_MEMORY: Final = f"an error, as the limit is {MEMORY_BYTES >> 20} MiB"
 
 
 class Run(NamedTuple):
-    """The first two arguments of one call of the runtime."""
+    """One call of the runtime."""
 
     module: bytes
     milliseconds: int
+    probe: Probe | None = None
 
 
 class Probe(NamedTuple):
@@ -46,8 +53,13 @@ class Probe(NamedTuple):
 
     module: Module
     code: Code
-    stage: str
-    """The phrase for the time at which the module misbehaves."""
+    function: int | None
+    """The index of the function that misbehaves, or None if the memory is too large at once."""
+
+    @property
+    def stage(self) -> str:
+        """The phrase for the time at which the module misbehaves."""
+        return "in a call" if self.code else "at its start"
 
 
 def trap_unless_larger(pages: int) -> Code:
@@ -72,8 +84,8 @@ def check(data: bytes, runtime: object) -> None:
         modest = Run(runtime.convention.applied(Module(), growing_to(PAGES // 2)), AMPLE_MS)
         attempts.record((hostile, modest))
         with RECOVERS:
-            if not runtime.succeeds(*modest):
-                raise Violation("a module within the limits fails", check="limits")
+            if not runtime.succeeds(modest.module, AMPLE_MS):
+                raise Violation("a module within the limits fails", check="limits", owed=_SUCCESS)
 
 
 def probes(data: bytes) -> Iterator[Probe]:
@@ -84,7 +96,7 @@ def probes(data: bytes) -> Iterator[Probe]:
     module = checked.module
     is_too_large = any(memory.minimum > PAGES for memory in module.memories)
     if module.start is not None or is_too_large:
-        yield Probe(module, [], "at its start")
+        yield Probe(module, [], None if is_too_large else module.start)
     if is_too_large:
         return
     module = dataclasses.replace(module, start=None)
@@ -94,26 +106,27 @@ def probes(data: bytes) -> Iterator[Probe]:
         if CONST.keys() >= set(signature.params):
             arguments = [(CONST[letter], 1) for letter in signature.params]
             drops = [(CODES["drop"],)] * len(signature.results)
-            yield Probe(module, [*arguments, (CODES["call"], index), *drops], "in a call")
+            yield Probe(module, [*arguments, (CODES["call"], index), *drops], index)
 
 
 def run_of(probe: Probe, runtime: OwnRuntime) -> Run:
     """Return the arguments with which a probe succeeds only if it has too much memory."""
     code = [*probe.code, *trap_unless_larger(PAGES)]
-    return Run(runtime.convention.applied(probe.module, code), SHORT_MS)
+    return Run(runtime.convention.applied(probe.module, code), SHORT_MS, probe)
 
 
 def _require_failure(probe: Probe, runtime: OwnRuntime) -> Run:
     run = run_of(probe, runtime)
     if not _succeeds(run, probe, runtime):
         return run
-    doomed = Run(runtime.convention.applied(probe.module, [*probe.code, TRAP]), SHORT_MS)
-    with REPORTS_TRAPS:
-        if _succeeds(doomed, probe, runtime):
-            raise Violation("a module that cannot finish counts as a success", check="limits")
+    doomed = Run(runtime.convention.applied(probe.module, [*probe.code, TRAP]), SHORT_MS, probe)
+    REPORTS_TRAPS.count()
+    if _succeeds(doomed, probe, runtime):
+        expected = "an error, as the entry point ends with a trap"
+        raise _broken(REPORTS_TRAPS, "a module that cannot finish counts as a success", expected)
     attempts.record((run,))
     summary = f"a module gets more memory than its limit {probe.stage}"
-    raise MEMORY_LIMIT.broken(Violation(summary, check="limits"))
+    raise _broken(MEMORY_LIMIT, summary, _WITHIN_MEMORY)
 
 
 def _succeeds(run: Run, probe: Probe, runtime: OwnRuntime) -> bool:
@@ -122,12 +135,17 @@ def _succeeds(run: Run, probe: Probe, runtime: OwnRuntime) -> bool:
     MEMORY_LIMIT.count()
     try:
         with runtime.code.limited_to(run.milliseconds / 1000):
-            return runtime.succeeds(*run)
+            return runtime.succeeds(run.module, run.milliseconds)
     except Overrun:
         summary = f"a module outlasts its time limit {probe.stage}"
-        raise TIME_LIMIT.broken(Violation(summary, check="limits")) from None
+        raise _broken(TIME_LIMIT, summary, f"an error soon after {SHORT_MS} ms") from None
     except ProgramCrash as crash:
         if crash.cause is not Cause.MEMORY:
             raise
         summary = f"a module fills the memory of the host {probe.stage}"
-        raise MEMORY_LIMIT.broken(Violation(summary, check="limits")) from None
+        raise _broken(MEMORY_LIMIT, summary, _WITHIN_MEMORY) from None
+
+
+def _broken(rule: Rule, summary: str, expected: str) -> Violation:
+    owed = Holds("result is False", may_reject=True, wording=expected)
+    return rule.broken(Violation(summary, check="limits", owed=owed))

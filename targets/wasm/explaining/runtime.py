@@ -10,17 +10,13 @@ from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
-from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed, Source
-from fuzzfarm.targets.wasm.checks import rules, runtime_limits
-from fuzzfarm.targets.wasm.checks.runtime_limits import Run
+from fuzzfarm.targets.toolkit.owed import Answers, Source
+from fuzzfarm.targets.wasm.checks.runtime_limits import Probe, Run
 from fuzzfarm.targets.wasm.explaining import layout
+from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS
 from fuzzfarm.targets.wasm.subjects.runtime import MEMORY_BYTES, OwnRuntime
 
-_EXPECTED: Final = {
-    rules.TIME_LIMIT: f"an error soon after {runtime_limits.SHORT_MS} ms",
-    rules.MEMORY_LIMIT: f"an error, because the module demands more than {MEMORY_BYTES >> 20} MiB",
-    rules.REPORTS_TRAPS: "an error, because the module traps unless it is stopped before",
-}
+_MOST_INSTRUCTIONS: Final = 14
 
 
 def explain(failed: FailedCase, runtime: OwnRuntime) -> Explanation | None:
@@ -42,29 +38,35 @@ def explain(failed: FailedCase, runtime: OwnRuntime) -> Explanation | None:
     setting = setting.extended(
         statements=[writing.unless_rejected(setting, call) for call in earlier]
     )
-    owed = _owed(failed)
+    owed = failed.owed or Answers(failed.error, may_reject=True, wording="an answer in time")
     return Explanation(
         function=writer.spelling.function,
-        expected=owed.words,
+        expected=owed.words + _misbehaviour(runs[-1].probe),
         script=writing.script(setting, {"result": last}, owed),
         replay=functools.partial(_replay, runtime, runs),
     )
 
 
-def _owed(failed: FailedCase) -> Owed:
-    if failed.violation is None:
-        return Answers(failed.error, may_reject=True, wording="a result or an error, in time")
-    if failed.violation.broken is rules.RECOVERS:
-        words = f"a success, because the module needs only {MEMORY_BYTES >> 21} MiB"
-        return Holds("result is not False", wording=words)
-    words = next(text for rule, text in _EXPECTED.items() if rule is failed.violation.broken)
-    return Holds("result is False", may_reject=True, wording=words)
+def _misbehaviour(probe: Probe | None) -> str:
+    """Return the end of a phrase that shows the hostile code, if that is short."""
+    if probe is None:
+        return ""
+    if probe.function is None:
+        return f", for a memory that begins with {probe.module.memories[0].minimum:,} pages"
+    code = probe.module.bodies[probe.function].code[:-1]
+    if len(code) > _MOST_INSTRUCTIONS:
+        return ""
+    words = (
+        " ".join([OPERATIONS[opcode].name, *(str(item) for item in more if type(item) is int)])
+        for opcode, *more in code
+    )
+    return f", for the function `{'; '.join(words)}`"
 
 
 def _replay(runtime: OwnRuntime, runs: Sequence[Run]) -> None:
     def send(run: Run) -> None:
         with runtime.code.limited_to(run.milliseconds / 1000):
-            runtime.succeeds(*run)
+            runtime.succeeds(run.module, run.milliseconds)
 
     for run in runs:
         same_failure.error_of(send, run)

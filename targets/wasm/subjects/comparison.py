@@ -64,7 +64,10 @@ def _send(loader: ModuleLoader, data: bytes) -> list[Step] | None:
         return None
     # Which error ends a module may depend on the machine's speed.
     runs = (runtime_limits.run_of(probe, loader) for probe in runtime_limits.probes(data))
-    return [Step(f"succeeds({run.module!r})", Ending.RESULT, loader.succeeds(*run)) for run in runs]
+    return [
+        Step(f"succeeds({module!r})", Ending.RESULT, loader.succeeds(module, milliseconds))
+        for module, milliseconds, _ in runs
+    ]
 
 
 def _claims(loader: ModuleLoader, data: bytes) -> Iterator[Claim]:
