@@ -80,7 +80,7 @@ def test_the_gate_stops_a_lost_limit_and_passes_a_comment(farm, target):
     programs.git(farm.project, "switch", "-c", "change")
     library = farm.project / "index.mjs"
     programs.replace(library, "const PAGE_BYTES", "// A comment.\nconst PAGE_BYTES")
-    gate = ("gate", target, "--base", "main", "--jobs", "1")
+    gate = ("gate", target, "--base", "main", "--jobs", "1", "--executions", "20")
     done = farm.fuzz(*gate)
     assert done.code == 0, done.stdout + done.stderr
     programs.replace(library, *NO_MEMORY_LIMIT)

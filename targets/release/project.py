@@ -100,11 +100,14 @@ def project() -> Project:
             values = tomllib.loads(text_of(file.read_bytes()))
         except (ValueError, OSError) as error:
             raise FarmError(f"{file} cannot be read: {one_line(error)}: correct it") from error
-        metadata = values.get("project")
+        tool = values.get("tool", {})
+        settings = tool.get("fuzzfarm", {}) if isinstance(tool, Mapping) else {}
+        if not isinstance(settings, Mapping):
+            settings = {}
+        # The applications of a project in another language can be started too.
+        metadata = values.get("project", {} if "apps" in settings else None)
         if isinstance(metadata, Mapping):
-            tool = values.get("tool", {})
-            settings = tool.get("fuzzfarm", {}) if isinstance(tool, Mapping) else {}
-            return Project(folder, metadata, settings if isinstance(settings, Mapping) else {})
+            return Project(folder, metadata, settings)
     raise FarmError(
         f"no pyproject.toml with a [project] table at or above {start}: "
         "run this command in your project's folder"
