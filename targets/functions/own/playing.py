@@ -55,7 +55,7 @@ def check(data: bytes, subject: OwnRuntime) -> None:
 
 
 def check_deployment(data: bytes, subject: OwnRuntime) -> None:
-    """Raise Violation if an invalid module is deployed. No call follows, as it may never end."""
+    """Raise Violation if an invalid module is deployed. A valid one may loop, so it is not run."""
     play([Operation(UPLOAD, (data,))], subject)
 
 
@@ -94,6 +94,10 @@ class _Player:
             kind = "an invalid module" if module.startswith(HEADER) else "data without the header"
             owed = dataclasses.replace(FAILS, wording=f"a rejection, because of this flaw: {flaw}")
             require(not is_accepted, rules.VALIDATES, f"{kind} is deployed", owed)
+        elif isinstance(flaw, str):
+            has_failed = isinstance(self._call("invoke", "a", "{}"), Failure)
+            owed = dataclasses.replace(FAILS, wording=f"an error, because of this flaw: {flaw}")
+            require(has_failed, rules.INVOKES, "the call of an invalid module succeeds", owed)
         if is_accepted and "module_hash" in self._subject.operations:
             self._require_hash("a", module)
         elif not is_accepted:
@@ -127,7 +131,9 @@ class _Player:
         module = self._subject.module(new.guest)
         is_accepted = not isinstance(self._in_time(new, operation, name, module, *more), Failure)
         # One path may be allowed only one function.
-        is_rival = new.trigger and any(new.trigger == old.trigger for old in self._functions.values())
+        is_rival = new.trigger and any(
+            new.trigger == old.trigger for old in self._functions.values()
+        )
         if name in self._functions and self._subject.has_unique_names:
             require(not is_accepted, rules.REGISTRY, "a name that is taken is deployed", FAILS)
         elif new.statuses == (200,) and not is_rival:
@@ -279,7 +285,9 @@ class _Player:
         for function in bound.values():
             function.records = None
         words = f"one run of {' or '.join(due)}, and no other" if due else "no run"
-        condition = f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        condition = (
+            f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        )
         owed = Holds(condition, may_reject=not due, wording=words)
         # Which of several functions with one trigger run depends on its kind.
         summary = f"an event of the kind {trigger[0]} runs"
