@@ -23,8 +23,8 @@ _SUITES: Final = ("stress", "bench")
 
 def assess(failed: FailedCase) -> Assessment | None:
     """Classify the input. The measurements of a suite need no explanation."""
-    is_users = isinstance(failed.subject, OwnRuntime) or getattr(failed.subject, "name", "")
-    if failed.check in _SUITES or not is_users:
+    subject = failed.subject
+    if failed.check in _SUITES or not (isinstance(subject, OwnRuntime) or subject.name):
         return None
     if failed.check == "deploy" and isinstance(verdict(failed.data), str):
         return Assessment(InputClass.MALFORMED)

@@ -135,7 +135,7 @@ class _Player:
             new.trigger == old.trigger for old in self._functions.values()
         )
         if name in self._functions and self._subject.has_unique_names:
-            require(not is_accepted, rules.REGISTRY, "a name that is taken is deployed", FAILS)
+            require(not is_accepted, rules.UNIQUE_NAMES, "a name that is taken is deployed", FAILS)
         elif new.statuses == (200,) and not is_rival:
             require(is_accepted, rules.REGISTRY, "a working module is rejected", SUCCEEDS)
         if is_accepted:
@@ -186,7 +186,7 @@ class _Player:
         guest = function.guest
         custom_coverage.reach(guest, function.limit_mb, function.is_enabled)
         if not function.is_enabled:
-            require(has_failed, rules.INVOKES, "a disabled function runs", FAILS)
+            require(has_failed, rules.DISABLES, "a disabled function runs", FAILS)
         elif function.statuses == (200,):
             require(not has_failed, rules.INVOKES, "a working function fails", SUCCEEDS, guest)
         elif guest in guests.HUNGRY:
@@ -238,7 +238,7 @@ class _Player:
         found = self._call("names")
         is_right = not isinstance(found, Failure) and sorted(found or ()) in allowed
         owed = Holds(f"sorted(result) in {allowed}", wording=json.dumps(allowed[0]))
-        require(is_right, rules.REGISTRY, "the list of functions is wrong", owed)
+        require(is_right, rules.LISTS, "the list of functions is wrong", owed)
 
     def module_hash(self, name: str) -> None:
         if function := self._functions.get(name):
@@ -248,7 +248,7 @@ class _Player:
         digest = hashlib.sha256(module).hexdigest()
         is_right = str(self._call("module_hash", name)).lower() == digest
         owed = Holds(f"result.lower() == {digest!r}", wording=digest)
-        require(is_right, rules.REGISTRY, "the hash is not that of the module", owed)
+        require(is_right, rules.HASHES, "the hash is not that of the module", owed)
 
     def records(self, name: str) -> None:
         function = self._functions.get(name)
@@ -257,7 +257,7 @@ class _Player:
         found = self._call("records", name)
         is_right = not isinstance(found, Failure) and [*(found or ())] == function.records
         owed = Holds(f"list(result) == {function.records}", wording=str(function.records))
-        require(is_right, rules.LOGS, "the records differ from the calls", owed)
+        require(is_right, rules.RECORDS, "the records differ from the calls", owed)
 
     def logs(self, name: str) -> None:
         function = self._functions.get(name)

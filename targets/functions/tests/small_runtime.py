@@ -178,7 +178,7 @@ class Runtime(Minimal):
                 del self._functions[other]
 
     def names(self):
-        return [*self._functions]
+        return [*self._functions][: -1 if BUG == "list-omits-last" else None]
 
     def disable(self, name):
         self._get(name).is_enabled = False

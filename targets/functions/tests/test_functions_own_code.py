@@ -14,15 +14,16 @@ OF_FUNCTIONS = {
     "accepts-anything": rules.VALIDATES,
     "stale-module": rules.INVOKES,
     "removes-prefix": rules.REGISTRY,
-    "wrong-hash": rules.REGISTRY,
-    "disabled-runs": rules.INVOKES,
+    "list-omits-last": rules.LISTS,
+    "wrong-hash": rules.HASHES,
+    "disabled-runs": rules.DISABLES,
     "no-entry-succeeds": rules.INVOKES,
     "timeout-succeeds": rules.INVOKES,
     "timeout-is-500": rules.STATUSES,
     "global-memory": rules.LIMITS,
     "stale-payload": rules.PAYLOADS,
     "short-payload": rules.PAYLOADS,
-    "errors-unrecorded": rules.LOGS,
+    "errors-unrecorded": rules.RECORDS,
     "shared-log": rules.LOGS,
     "no-log": rules.LOGS,
     "redacts-once": rules.SECRETS,
@@ -41,6 +42,10 @@ OF_LIMITS = {
 }
 SUBJECTS = (("functions", Runtime, OF_FUNCTIONS), ("wasm", run, OF_LIMITS))
 BUGS = [(target, code, bug, rule) for target, code, bugs in SUBJECTS for bug, rule in bugs.items()]
+
+
+class Replacing(Runtime):
+    _add = Minimal._add
 
 
 class Idle:
@@ -76,6 +81,10 @@ def test_each_exported_test_gives_the_verdict_of_a_replay(monkeypatch, tmp_path)
         switch = {f"{small_runtime.__name__}.BUG": bug}
         bugs.append(exports.Bug(bug, findings.source_of(found), [small_runtime.__name__], switch))
     assert exports.wrong_verdicts(tmp_path, bugs) == []
+
+
+def test_a_runtime_that_has_rejected_taken_names_must_go_on_doing_so():
+    assert own_code.breaks("functions", Replacing, "provides=unique-names", rules.UNIQUE_NAMES)
 
 
 def test_a_runtime_may_validate_at_the_first_call(monkeypatch):
