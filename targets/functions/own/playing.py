@@ -55,7 +55,7 @@ def check(data: bytes, subject: OwnRuntime) -> None:
 
 
 def check_deployment(data: bytes, subject: OwnRuntime) -> None:
-    """Raise Violation if an invalid module is deployed. No call follows, as it may never end."""
+    """Raise Violation if an invalid module is deployed. A valid one may loop, so it is not run."""
     play([Operation(UPLOAD, (data,))], subject)
 
 
@@ -94,6 +94,10 @@ class _Player:
             kind = "an invalid module" if module.startswith(HEADER) else "data without the header"
             owed = dataclasses.replace(FAILS, wording=f"a rejection, because of this flaw: {flaw}")
             require(not is_accepted, rules.VALIDATES, f"{kind} is deployed", owed)
+        elif isinstance(flaw, str):
+            has_failed = isinstance(self._call("invoke", "a", "{}"), Failure)
+            owed = dataclasses.replace(FAILS, wording=f"an error, because of this flaw: {flaw}")
+            require(has_failed, rules.INVOKES, "the call of an invalid module succeeds", owed)
         if is_accepted and "module_hash" in self._subject.operations:
             self._require_hash("a", module)
         elif not is_accepted:
@@ -127,9 +131,11 @@ class _Player:
         module = self._subject.module(new.guest)
         is_accepted = not isinstance(self._in_time(new, operation, name, module, *more), Failure)
         # One path may be allowed only one function.
-        is_rival = new.trigger and any(new.trigger == old.trigger for old in self._functions.values())
+        is_rival = new.trigger and any(
+            new.trigger == old.trigger for old in self._functions.values()
+        )
         if name in self._functions and self._subject.has_unique_names:
-            require(not is_accepted, rules.REGISTRY, "a name that is taken is deployed", FAILS)
+            require(not is_accepted, rules.UNIQUE_NAMES, "a name that is taken is deployed", FAILS)
         elif new.statuses == (200,) and not is_rival:
             require(is_accepted, rules.REGISTRY, "a working module is rejected", SUCCEEDS)
         if is_accepted:
@@ -180,7 +186,7 @@ class _Player:
         guest = function.guest
         custom_coverage.reach(guest, function.limit_mb, function.is_enabled)
         if not function.is_enabled:
-            require(has_failed, rules.INVOKES, "a disabled function runs", FAILS)
+            require(has_failed, rules.DISABLES, "a disabled function runs", FAILS)
         elif function.statuses == (200,):
             require(not has_failed, rules.INVOKES, "a working function fails", SUCCEEDS, guest)
         elif guest in guests.HUNGRY:
@@ -232,7 +238,7 @@ class _Player:
         found = self._call("names")
         is_right = not isinstance(found, Failure) and sorted(found or ()) in allowed
         owed = Holds(f"sorted(result) in {allowed}", wording=json.dumps(allowed[0]))
-        require(is_right, rules.REGISTRY, "the list of functions is wrong", owed)
+        require(is_right, rules.LISTS, "the list of functions is wrong", owed)
 
     def module_hash(self, name: str) -> None:
         if function := self._functions.get(name):
@@ -242,7 +248,7 @@ class _Player:
         digest = hashlib.sha256(module).hexdigest()
         is_right = str(self._call("module_hash", name)).lower() == digest
         owed = Holds(f"result.lower() == {digest!r}", wording=digest)
-        require(is_right, rules.REGISTRY, "the hash is not that of the module", owed)
+        require(is_right, rules.HASHES, "the hash is not that of the module", owed)
 
     def records(self, name: str) -> None:
         function = self._functions.get(name)
@@ -251,7 +257,7 @@ class _Player:
         found = self._call("records", name)
         is_right = not isinstance(found, Failure) and [*(found or ())] == function.records
         owed = Holds(f"list(result) == {function.records}", wording=str(function.records))
-        require(is_right, rules.LOGS, "the records differ from the calls", owed)
+        require(is_right, rules.RECORDS, "the records differ from the calls", owed)
 
     def logs(self, name: str) -> None:
         function = self._functions.get(name)
@@ -279,7 +285,9 @@ class _Player:
         for function in bound.values():
             function.records = None
         words = f"one run of {' or '.join(due)}, and no other" if due else "no run"
-        condition = f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        condition = (
+            f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        )
         owed = Holds(condition, may_reject=not due, wording=words)
         # Which of several functions with one trigger run depends on its kind.
         summary = f"an event of the kind {trigger[0]} runs"
