@@ -18,7 +18,7 @@ from fuzzfarm.targets.kit.program_code import ProgramCode
 from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.platform import host, procfs
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import attempts, cpu_time, machine_load, scenario
 from fuzzfarm.targets.toolkit.growth import Growth, Scales
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -103,8 +103,7 @@ def _accepts(subject: OwnNormalizer, text: str) -> bool:
 
 
 def _children_s() -> float:
-    pids = host.descendants(os.getpid())
-    return sum(procfs.running_s(pid, thread) for pid in pids for thread in procfs.threads(pid))
+    return sum(map(host.running_s, host.descendants(os.getpid())))
 
 
 def _seconds(subject: OwnNormalizer, texts: Sequence[str]) -> float:

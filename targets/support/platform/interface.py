@@ -85,6 +85,9 @@ class Platform(Protocol):
     def used_on(self, pid: int, core: int) -> dict[int, float]:
         """Return the CPU seconds of each thread of a process that may have run on this core."""
 
+    def running_s(self, pid: int) -> float:
+        """Return the precise CPU seconds of a process's living threads, or 0 if unknown."""
+
     def starved_s(self, pid: int) -> float:
         """Return the seconds that a process has waited for a CPU, or 0 if that is unknown."""
 

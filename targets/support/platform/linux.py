@@ -95,6 +95,12 @@ def used_on(pid: int, core: int) -> dict[int, float]:
     return {it: used[it] for it in used if (stat := procfs.stat(pid, it)) and stat.core == core}
 
 
+def running_s(pid: int) -> float:
+    from fuzzfarm.targets.support.platform import procfs
+
+    return sum(procfs.running_s(pid, thread) for thread in procfs.threads(pid))
+
+
 def starved_s(pid: int) -> float:
     from fuzzfarm.targets.support.platform import procfs
 

@@ -138,6 +138,10 @@ def used_on(pid: int, core: int) -> dict[int, float]:
     return {pid: found.cpu_s} if (found := status(pid)) else {}
 
 
+def running_s(pid: int) -> float:
+    return found.cpu_s if (found := status(pid)) else 0.0
+
+
 def starved_s(pid: int) -> float:
     del pid
     return 0.0
