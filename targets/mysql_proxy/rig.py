@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import os
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final, TypeVar
@@ -152,9 +153,7 @@ class Rig(Running):
                 with watching:  # the report of a proxy that has died replaces the error
                     raise named from None
             except ServerFailure as death:
-                blamed = failures.evidence_of(named).blamed
-                death.facts = failures.Evidence(ALIVE, blamed)
-                failures.with_evidence(death, self.transcript)
+                death.facts = dataclasses.replace(failures.evidence_of(named), expected=ALIVE)
                 raise
             finally:
                 self.close()  # any connection may be in the middle of a command

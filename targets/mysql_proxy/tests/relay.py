@@ -9,6 +9,7 @@ import asyncio
 import collections
 import contextlib
 import json
+import os
 import pathlib
 import re
 import sys
@@ -51,6 +52,8 @@ async def serve(reader, writer):
     def request(data):
         nonlocal has_quit
         has_quit |= data == QUIT
+        if any(word.encode() in data for word in OPTIONS.get("aborts", ())):
+            os.abort()
         if any(word.encode() in data for word in OPTIONS.get("drops", ())):
             return None
         if "max_digests" in OPTIONS:

@@ -234,6 +234,16 @@ def test_a_session_is_shown_as_its_fewest_statements(rig):
     assert explanation.expected == "timestamp = 0 and not 1, as on a direct connection"
 
 
+def test_a_death_ends_only_its_part_and_shows_its_statement(relay):
+    rig = relay(aborts=["CREATE TABLE"], drops=["nothing"])
+
+    death, lost = failures_of(integration.check, rig, b"queries 0.001")
+
+    lines, _ = shown("integration", rig, death)
+    assert [line.split()[1] for line in lines if line.startswith("mine> ")] == ["DROP", "CREATE"]
+    assert lost.oracle == f"{LOST} at SELECT in integration: queries"
+
+
 def test_a_stream_is_shown_without_its_innocent_clients(relay):
     rig = relay(drops=["; SELECT"])
     plan = [[one()], [stream.Exchange("two results", 1, "reads", "answers", 0, [])]]
