@@ -37,15 +37,18 @@ class Effort(NamedTuple):
     rounds: int
     overlaps: int
     """The rounds, and those among them with overlapping calls, after which a burst has passed."""
-    failures: int
-    """The failed rounds that suffice. From the first one on, only they and `most_s` end it."""
     seconds: float
-    most_s: float
+    failures: int = 1
+    sample: int = 0
+    further_s: float = 0.0
+    """The failures, all rounds, and the time after the first failure, for its frequency."""
 
 
-SEARCH: Final = Effort(rounds=64, overlaps=16, failures=2, seconds=1.0, most_s=5.0)
-BLAME: Final = Effort(rounds=500, overlaps=100, failures=1, seconds=1.0, most_s=0.0)
-REPLAY: Final = Effort(rounds=3000, overlaps=1000, failures=10, seconds=15.0, most_s=5.0)
+SEARCH: Final = Effort(rounds=64, overlaps=16, seconds=1.0)
+BLAME: Final = Effort(rounds=500, overlaps=100, seconds=1.0)
+REPLAY: Final = Effort(
+    rounds=3000, overlaps=1000, seconds=15.0, failures=10, sample=300, further_s=2.0
+)
 
 
 class NoVerdict(Exception):
@@ -122,6 +125,12 @@ class Tally:
         """The number of rounds that have failed."""
         return self.wrong.total() or int(self.crash is not None)
 
+    def is_complete(self, effort: Effort) -> bool:
+        """Return whether the rounds so far show a pass, or the frequency of a failure."""
+        if self.failures:
+            return self.failures >= effort.failures and self.rounds >= effort.sample
+        return self.rounds >= effort.rounds and self.overlaps >= effort.overlaps
+
 
 def tally_of(burst: Burst, effort: Effort) -> Tally:
     """Repeat a burst, and count the failures that it has only with threads. Raise NoVerdict."""
@@ -179,10 +188,7 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
     tally = Tally(model)
     is_allowed = functools.cache(model.allows)
     end_s = time.monotonic() + effort.seconds
-    while time.monotonic() < end_s and tally.failures < effort.failures:
-        is_enough = tally.rounds >= effort.rounds and tally.overlaps >= effort.overlaps
-        if is_enough and not tally.failures:
-            break
+    while time.monotonic() < end_s and not tally.is_complete(effort):
         size = min(batches.size, most)
         try:
             played = batches.play(model.burst, size)
@@ -195,7 +201,7 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
                 continue
             tally.crash = tally.crash or _accident_in(model.burst, history)
             if not tally.failures:
-                end_s = time.monotonic() + effort.most_s
+                end_s = time.monotonic() + effort.further_s
             tally.wrong[history] += count
             tally.size = max(tally.size, size)
     return tally

@@ -12,6 +12,7 @@ from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.kv.checks.operation_table import FORMER, TABLE, Parameter
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support import signatures
+from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 
 BASIC: Final = tuple(row.name for row in FORMER)
 _OPERATORS: Final = (
@@ -89,7 +90,8 @@ def candidates(store: object, operation: str, declared: Mapping[str, str]) -> It
     if operation in declared:
         yield from filter(None, [declared[operation]])
         return
-    for name in TABLE[operation].names:
+    # The protocol fixes the meaning of a program's methods, so its `add` is no counter.
+    for name in [operation] if isinstance(store, RemoteObject) else TABLE[operation].names:
         if name not in declared.values() and _fits(store, name, operation):
             yield name
 

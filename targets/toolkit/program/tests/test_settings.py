@@ -71,8 +71,7 @@ def test_one_program_may_offer_several_operations(selecting):
         ('sql = { command = ["./a"], glue = "a" }', "sql", "is no source file"),
         ('sql = { command = ["./a"], operation = "b" }', "sql", "choose from normalize"),
         ('sql = [{ command = ["./a"] }, { command = ["b/a"] }]', "sql", "program:a twice"),
-        ('kv = { command = ["./a"], concurrent = true }', "kv", "only Python code"),
-        ('kv = { command = ["./a"] }', "kv:concurrent@program:a", "only Python code"),
+        ('kv = { command = ["./a"], max-memory = 4096 }', "kv", "only Python code"),
     ],
 )
 def test_a_mistake_is_one_line(selecting, line, selection, message):
