@@ -80,7 +80,9 @@ def check(burst: Burst) -> None:
         return
     detail = f"{' and '.join(names)}, {_frequency(tally)}"
     if tally.crash is not None:
-        detail += f"\n{tally.crash.outputs[0].strip()[:_MOST_OUTPUT]}"
+        output = tally.crash.outputs[0].strip()
+        stacks = "\n\n".join(bubbles.callers_in(output)) if _is_stuck(tally) else ""
+        detail += f"\n{(stacks or output)[:_MOST_OUTPUT]}"
     # One race may crash in one round and give a wrong answer in the next, so the key has neither.
     key = f"concurrent: a race of {' and '.join(sorted(names))}"
     violation = Violation(_summary(tally), detail, key=key, check="concurrent", facts=tally)

@@ -43,8 +43,13 @@ def is_possible(crash: ProgramCrash) -> bool:
 
 def stalls_caller(crash: ProgramCrash) -> bool:
     """Return whether a hanging call may wait for time, which another thread keeps from passing."""
-    callers = (stack for stack in crash.outputs[0].split("\n\n") if "fuzzfarmAnswer" in stack)
-    return crash.cause is Cause.HANG and any(map(_AWAITING_TIME.search, callers))
+    is_stuck = crash.cause is Cause.HANG or "all goroutines are asleep" in crash.outputs[0]
+    return is_stuck and any(map(_AWAITING_TIME.search, callers_in(crash.outputs[0])))
+
+
+def callers_in(output: str) -> list[str]:
+    """Return the stacks of the goroutines that are in a call."""
+    return [goroutine for goroutine in output.split("\n\n") if "fuzzfarmAnswer" in goroutine]
 
 
 def is_deadlock(crash: ProgramCrash) -> bool:
@@ -54,8 +59,6 @@ def is_deadlock(crash: ProgramCrash) -> bool:
 
 def deadlocked_call(output: str) -> str:
     """Return the stack of the call if the bubble has ended the program for a deadlock, or ""."""
-    if _DEADLOCK.search(output):
-        for goroutine in output.split("\n\n"):
-            if "fuzzfarmAnswer" in goroutine:
-                return goroutine.partition("\n")[2]
+    if _DEADLOCK.search(output) and (callers := callers_in(output)):
+        return callers[0].partition("\n")[2]
     return ""
