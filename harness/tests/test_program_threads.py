@@ -165,7 +165,7 @@ def test_the_gate_stops_a_file_that_loses_a_job(tmp_path):
     base = programs.commit(farm)
     replace(glue, "let _alone = self.1.lock();", "drop(self.1.lock());")
     programs.commit(farm)
-    done = farm.fuzz("gate", "scheduler:concurrent", "--base", base, "--seconds", "10")
+    done = farm.fuzz("gate", "scheduler:concurrent", "--base", base, "--executions", "600")
     assert (done.code, "a race gives a wrong outcome" in done.stdout) == (1, True), done.stdout
 
 

@@ -114,7 +114,9 @@ class OwnRuntime:
 
 def unfit_checks(described: Described) -> dict[str, str]:
     """Return the checks that need a server or a program, each with the reason."""
-    unfit = dict.fromkeys(("rows", "secrets"), "for this subject, the check machine has those rules")
+    unfit = dict.fromkeys(
+        ("rows", "secrets"), "for this subject, the check machine has those rules"
+    )
     if in_record(described.settings) is None:
         unfit["concurrent"] = "only a program can be tested for concurrent"
     return unfit

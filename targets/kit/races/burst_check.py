@@ -38,6 +38,8 @@ NO_OVERLAP: Final = "the program's threads have hardly run at the same time: giv
 FEWEST_OVERLAPS: Final = 200
 """The rounds with overlapping calls below which a passing replay is no evidence of a fix."""
 _MOST_OUTPUT: Final = 4000
+_failed: Final[dict[Burst, Tally]] = {}
+"""The races that this process has seen. A search drops a failure that does not fail again."""
 
 
 def check_plan(contest: Contest, plan: Plan) -> None:
@@ -62,10 +64,11 @@ def check(burst: Burst) -> None:
     """
     names = _names(burst, burst.racing)
     custom_coverage.reach("race", *names)
-    is_replay = notes.is_recording()
     try:
-        effort = burst_oracle.REPLAY if is_replay else burst_oracle.SEARCH
-        tally = burst_oracle.tally_of(burst, effort)
+        if notes.is_recording():
+            tally = burst_oracle.tally_of(burst, burst_oracle.REPLAY)
+        else:
+            tally = _failed.get(burst) or burst_oracle.tally_of(burst, burst_oracle.SEARCH)
     except NoVerdict as reason:
         _give_no_verdict(str(reason))
         return
@@ -78,6 +81,7 @@ def check(burst: Burst) -> None:
         if tally.overlaps < FEWEST_OVERLAPS:
             caveats.add(caveats.Kind.NO_SWITCHES, NO_OVERLAP)
         return
+    _failed[burst] = tally
     detail = f"{' and '.join(names)}, {_frequency(tally)}"
     if tally.crash is not None:
         output = tally.crash.outputs[0].strip()
@@ -85,6 +89,8 @@ def check(burst: Burst) -> None:
         detail += f"\n{(stacks or output)[:_MOST_OUTPUT]}"
     # One race may crash in one round and give a wrong answer in the next, so the key has neither.
     key = f"concurrent: a race of {' and '.join(sorted(names))}"
+    if burst.has_waited:  # an expired key or a due job takes another path
+        key += ", after a wait"
     violation = Violation(_summary(tally), detail, key=key, check="concurrent", facts=tally)
     rule = oracle.NO_DEADLOCK if _is_stuck(tally) else oracle.SERIALIZABLE
     raise rule.broken(violation)
@@ -109,7 +115,7 @@ def explain(tally: Tally) -> Explanation:
         function=burst.remote.interface.name,
         summary=_summary(tally),
         expected=expected,
-        needs=(_need(tally),),
+        needs=_needs(tally),
         replay=functools.partial(outcomes.record, *shown),
     )
 
@@ -156,22 +162,26 @@ def _frequency(tally: Tally) -> str:
     return f"in {tally.failures:,} of {tally.rounds:,} rounds"
 
 
-def _need(tally: Tally) -> str:
-    """Return the phrase that groups the races of one call that is not atomic with any other.
+def _needs(tally: Tally) -> tuple[str, ...]:
+    """Return the phrases that group the races of one call that is not atomic with any other.
 
-    That call also races with itself, or with a plain read.
+    That call also races with itself, or with a plain read. After a wait, a read may write too.
     """
     burst = tally.model.burst
     if tally.crash is not None:
-        return "concurrent calls"
-    read = tuple(call._replace(time_ms=burst.racing[0].time_ms) for call in burst.after[:1])
-    with_itself = ((calls, calls) for calls in burst.threads)
-    with_read = ((calls, read) for calls in burst.threads if read)
-    for threads in (*with_itself, *with_read):
-        simpler = dataclasses.replace(burst, threads=threads)
-        if set(threads) == set(burst.threads) or _fails(simpler):
-            return f"a call during {' and '.join(_names(burst, threads[0]))}"
-    return f"concurrent calls of {' and '.join(sorted(_names(burst, burst.racing)))}"
+        return ("concurrent calls",)
+    suspects = [(calls, calls) for calls in burst.threads]
+    if burst.after and not burst.has_waited:
+        read = burst.after[0]._replace(time_ms=burst.racing[0].time_ms)
+        suspects += ((calls, (read,)) for calls in burst.threads)
+    for threads in suspects:
+        if set(threads) == set(burst.threads) or _fails(
+            dataclasses.replace(burst, threads=threads)
+        ):
+            return (f"a call during {' and '.join(_names(burst, threads[0]))}",)
+    if burst.has_waited:
+        return "concurrent calls", "time that passes"
+    return (f"concurrent calls of {' and '.join(sorted(_names(burst, burst.racing)))}",)
 
 
 def _fails(burst: Burst) -> bool:

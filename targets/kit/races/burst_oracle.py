@@ -8,6 +8,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import functools
+import operator
 import time
 from collections.abc import Hashable, Mapping
 from typing import Final, NamedTuple
@@ -91,6 +92,12 @@ class SerialOrders(lin.Model):
             for at, (began, ended) in enumerate(spans)
         ]
         return lin.check(operations, self).ok
+
+    def is_prepared(self, history: History) -> bool:
+        """Return whether the calls before the race have ended as usual, as their files may not."""
+        usual = next(iter(self.histories.values()))
+        outcomes = (map(self._outcome, self.burst.before, each.before) for each in (history, usual))
+        return all(map(operator.eq, *outcomes))
 
     def outcomes(self, history: History) -> tuple[Hashable, ...]:
         """Return the part that counts of each racing call's answer, and of each later one's."""
@@ -195,6 +202,8 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
         except ProgramCrash as crash:
             return dataclasses.replace(tally, rounds=tally.rounds + size, crash=crash, size=size)
         for history, count in played.items():
+            if not model.is_prepared(history):
+                continue
             tally.rounds += count
             tally.overlaps += count if history.has_overlap else 0
             if is_allowed(history):

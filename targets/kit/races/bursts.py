@@ -28,8 +28,6 @@ MOST_OBJECTS: Final = 128
 """The size of the largest batch. Each object may hold files and threads."""
 BATCH_S: Final = 0.25
 """The time that a batch should take, which is far from the limit for a hang."""
-OBJECTS_PER_RUN: Final = 1024
-"""The objects after which the program is restarted, because closing may not end their threads."""
 SHORT_PAUSE_MS: Final = 500
 """The virtual time that one object's calls may take without changing what expires or is due."""
 
@@ -55,6 +53,11 @@ class Burst:
     def racing(self) -> Requests:
         """The calls of all threads. Their positions, followed by those of `after`, name calls."""
         return tuple(itertools.chain(*self.threads))
+
+    @property
+    def has_waited(self) -> bool:
+        """Whether virtual time passes before the race."""
+        return self.before[0].time_ms != self.racing[0].time_ms
 
     def orders(self) -> list[tuple[int, ...]]:
         """Return the positions of the racing calls in each order that keeps those of a thread."""
@@ -92,18 +95,13 @@ class Batches:
     most: int = MOST_OBJECTS
     """It is 1 if the objects get in each other's way, as those with a global table do."""
     size: int = 2
-    _made: int = 0
 
     def play(self, burst: Burst, size: int, order: Sequence[int] = ()) -> dict[History, int]:
         """Return the number of rounds with each history. With `order`, one thread makes all calls.
 
         A batch during which virtual time has passed has no history. Raise ProgramCrash.
         """
-        self._made += size
-        restarts = self._made > OBJECTS_PER_RUN
-        if restarts:
-            self._made = size
-        burst.remote.program.prepare_for_burst(burst.before[0].time_ms, restarts=restarts)
+        burst.remote.program.prepare_for_burst(burst.before[0].time_ms, size)
         began_s = time.monotonic()
         racing = [[burst.racing[position] for position in order]] if order else burst.threads
         earlier = [*_steps(burst.before)]

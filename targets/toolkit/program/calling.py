@@ -50,6 +50,9 @@ WEIGHING_INTERVAL: Final = 256
 """The number of calls between two looks at the memory that earlier calls have left in use."""
 LEAKED_SHARE: Final = 0.25
 """The share of the memory limit which that memory may reach before the program is restarted."""
+MOST_HANDLES: Final = 200
+MOST_OBJECTS: Final = 4096
+"""The threads and files, and the objects so far, beyond which a burst restarts the program."""
 
 
 class Program:
@@ -77,6 +80,8 @@ class Program:
         self._own_limit_s: float | None = None
         self._has_overrun = False
         self._unweighed = 0
+        self._objects = 0
+        """The number of objects that bursts have made in this run."""
         self._latest_ms = 0
         self._simulation: object = None
 
@@ -200,15 +205,18 @@ class Program:
             )
         raise ProgramError(f"{self.settings.subject} cannot be called from threads: {advice}")
 
-    def prepare_for_burst(self, time_ms: int, *, restarts: bool) -> None:
+    def prepare_for_burst(self, time_ms: int, objects: int) -> None:
         """Make the program fit for many new objects, while no other object is in use."""
         connection = self._running()
         self._stacks.switch_off()  # the crash of a race cannot be repeated for its stack
-        if restarts or connection.is_brief:
+        # Closing an object may leave its threads, files, goroutines and timers behind.
+        handles = len(procfs.threads(connection.pid)) + len(procfs.open_files([connection.pid]))
+        if connection.is_brief or handles > MOST_HANDLES or self._objects > MOST_OBJECTS:
             connection.stop()
         self._simulation = object()  # time jumps as it does for a new test case
         self._unweighed = WEIGHING_INTERVAL
         self.prepare(time_ms, has_objects=False)
+        self._objects += objects
 
     def call_together(self, rounds: Sequence[together.Round]) -> together.Answers:
         """Make rounds of calls, each from its threads at once. `reply_to` reads an answer.
@@ -436,7 +444,7 @@ class Program:
             connection.start(is_brief=self._stacks.wants_brief_reports)
             self.starts += 1
             self._ahead.clear()
-            self._latest_ms = self._unweighed = 0
+            self._latest_ms = self._unweighed = self._objects = 0
         return connection
 
 
