@@ -11,7 +11,7 @@ from fuzzfarm.targets.kit.races import burst_check, burst_oracle
 from fuzzfarm.targets.kit.races.bursts import Burst
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.kv.subjects.program import INTERFACES
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import caveats, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.program import calling, languages
 from fuzzfarm.targets.toolkit.program.stand_ins import Remote
@@ -111,6 +111,18 @@ def test_code_with_a_lock_passes(tmp_path, language, target, settings):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+def test_a_scheduler_with_timers_and_a_lock_passes(tmp_path):
+    farm = programs.project_of(tmp_path, programs.TIMERS_IN_GO)
+    library = farm.project / "keel.go"
+    locking = "\tlock.Lock()\n\tdefer lock.Unlock()\n"
+    stopping = "\tif stop := s[name]; stop != nil {\n\t\tclose(stop)\n\t\tdelete(s, name)\n\t}\n"
+    replace(library, 'import "time"', 'import "sync"\nimport "time"\n\nvar lock sync.Mutex')
+    replace(library, "\tclose(s[name])\n", locking + stopping)
+    replace(library, "\tstop := make", f"{locking}{stopping}\tstop := make")
+    done = farm.fuzz("run", "scheduler:concurrent", "--executions", "20", "--jobs", "1")
+    assert (done.code, farm.crashes) == (0, {}), done.stdout
+
+
 @pytest.mark.parametrize("language", languages.LANGUAGES)
 def test_a_key_that_is_added_twice_is_shown_with_its_frequency(store, language):
     violation = violation_of(burst_of(store(language, GAPS_IN_ADD[language]), ADD, ADD))
@@ -136,15 +148,14 @@ def test_a_key_that_is_added_twice_is_shown_with_its_frequency(store, language):
 def test_a_run_finds_the_race_of_each_conditional_write(tmp_path, request, edit):
     farm, _ = project_of(tmp_path, "kv", "rust", edit)
     done = hunt(farm, "kv")
-    assert f"a race gives a wrong outcome, given a call during {request.node.callspec.id}" in (
-        done.stdout
-    ) or re.search(f"given concurrent calls of .*{request.node.callspec.id}", done.stdout)
+    name = request.node.callspec.id
+    assert re.search(rf"(?s)// thread 1:.*store\.{name}\(.*expected: ", done.stdout), done.stdout
+    assert re.search(r"// in [\d,]+ of [\d,]+ rounds:", done.stdout)
 
 
 def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
     gap = ("    for (const [, job] of due)", "    await null;\n    for (const [, job] of due)")
     farm, glue = project_of(tmp_path, "scheduler", "javascript", gap)
-    programs.commit(farm)
     done = hunt(farm, "scheduler")
     shown = re.sub(r"(?m)^ +", "", done.stdout)
     calls = 'await scheduler.runDue();\n// returns ["a"]\n'
@@ -154,9 +165,21 @@ def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
     farm.triage("verify", crash)
     assert farm.crashes[crash]["state"] == "confirmed"
     replace(glue, *reversed(gap))
-    programs.commit(farm)
-    farm.triage("verify", crash)
-    assert farm.crashes[crash]["state"] == "fixed"
+    assert farm.fuzz("replay", crash).code == 0
+
+
+def test_a_replay_whose_threads_share_a_core_is_no_evidence_of_a_fix(store, monkeypatch):
+    remote = store("c")
+    cores = os.sched_getaffinity(0)
+    monkeypatch.setattr(burst_oracle, "REPLAY", burst_oracle.BLAME)
+    monkeypatch.setattr(notes, "is_recording", lambda: True)
+    monkeypatch.setattr(caveats, "observed", [])
+    os.sched_setaffinity(0, [min(cores)])
+    try:
+        burst_check.check(burst_of(remote, ADD, ADD))
+    finally:
+        os.sched_setaffinity(0, cores)
+    assert caveats.observed == [(caveats.Kind.NO_SWITCHES, burst_check.NO_OVERLAP)]
 
 
 def test_the_gate_stops_a_file_that_loses_a_job(tmp_path):
@@ -173,6 +196,14 @@ CRASHES = {
     "rust": (
         ("is_none();", f"is_none(); {RELOCK} assert!(!is_missing || entries.0.is_empty());"),
         "panicked at",
+    ),
+    "c": (
+        (
+            "if (is_missing) put(",
+            "pthread_mutex_unlock(&store->lock); pthread_mutex_lock(&store->lock);"
+            " if (is_missing && store->next) free(store); if (is_missing) put(",
+        ),
+        "AddressSanitizer: heap-use-after-free",
     ),
     "go": (("\ts.Lock()\n\treturn s.Unlock", "\treturn func() {}"), "concurrent map"),
     "javascript": (

@@ -16,6 +16,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import itertools
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -38,6 +39,7 @@ NO_OVERLAP: Final = "the program's threads have hardly run at the same time: giv
 FEWEST_OVERLAPS: Final = 200
 """The rounds with overlapping calls below which a passing replay is no evidence of a fix."""
 _MOST_OUTPUT: Final = 4000
+_SANITIZER: Final = re.compile(r"\w+Sanitizer: (?!DEADLYSIGNAL)[a-zA-Z-]+(?: [a-z-]+-free| race)?")
 _failed: Final[dict[Burst, Tally]] = {}
 """The races that this process has seen. A search drops a failure that does not fail again."""
 
@@ -105,7 +107,7 @@ def explain(tally: Tally) -> Explanation:
         expected = _expected(tally, positions)
         shown = _exchanges(burst, history, max(positions, default=0) + 1)
     else:
-        expected = "a result from each call, as without threads"
+        expected = "each call returns, as it does without threads"
         usual = next(iter(tally.model.histories.values()))
         shown = _exchanges(burst, usual, 0)[: len(burst.before)]
         shown += together.unanswered(burst.threads)
@@ -152,7 +154,9 @@ def _summary(tally: Tally) -> str:
         return "a race gives a wrong outcome"
     if _is_stuck(tally):
         return "two calls end in a deadlock"
-    words = last_words(tally.crash.outputs[0]) if tally.crash.cause is not Cause.MEMORY else ""
+    output = "" if tally.crash.cause.is_limit else tally.crash.outputs[0]
+    found = _SANITIZER.search(output)
+    words = found[0] if found else last_words(output)
     return f"a race crashes the program ({words or tally.crash.cause.value})"
 
 
@@ -181,7 +185,7 @@ def _needs(tally: Tally) -> tuple[str, ...]:
             return (f"a call during {' and '.join(_names(burst, threads[0]))}",)
     if burst.has_waited:
         return "concurrent calls", "time that passes"
-    return (f"concurrent calls of {' and '.join(sorted(_names(burst, burst.racing)))}",)
+    return (f"concurrent calls of {' and '.join(sorted({*_names(burst, burst.racing)}))}",)
 
 
 def _fails(burst: Burst) -> bool:

@@ -46,7 +46,7 @@ class Effort(NamedTuple):
 
 
 SEARCH: Final = Effort(rounds=64, overlaps=16, seconds=1.0)
-BLAME: Final = Effort(rounds=500, overlaps=100, seconds=1.0)
+BLAME: Final = Effort(rounds=256, overlaps=64, seconds=0.5)
 REPLAY: Final = Effort(
     rounds=3000, overlaps=1000, seconds=15.0, failures=10, sample=300, further_s=2.0
 )

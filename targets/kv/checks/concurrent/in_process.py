@@ -106,7 +106,7 @@ def _essential_plans() -> list[Plan]:
     get, write, incr, delete, add, _, pop, expire, timed_write, _ = _calls(key)
     other_write = Operation("set", (other_key, "1", None))
     rows = [
-        (missing, [(add, add), (incr, incr), (add, write), (write, other_write)]),
+        (missing, [(add, add), (incr, incr), (add, write), (add, delete), (write, other_write)]),
         (lasting, [(pop, pop), (delete, delete), (incr, incr), (write, get), (write, timed_write)]),
         (lasting, [(call, write) for call in (pop, delete, incr, expire)]),
         (lasting, [(expire, delete), (incr, delete), (incr, expire), (delete, other_write)]),

@@ -88,3 +88,19 @@ def test_the_reference_has_each_operation_and_marks_the_optional_ones(target):
 
 def test_the_reference_has_each_key():
     assert [key for key in settings.KEYS if f"| `{key}` |" not in PAGE.read_text()] == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        b"ok null",
+        b"together 0 1 2 ok null",
+        b"together 0 1 2 ok null & ok null",
+        b"together 0 2 1 ok null & 3 4 ok null",
+        b"together 0 1 2 ok null & 3 4 ok null | 1 2 ok null & 3 4 ok null",
+    ],
+)
+def test_a_reply_to_threads_needs_two_readings_for_each_call(line):
+    get = wire.Request("store.get", 0, ("a",), 0)
+    with pytest.raises(wire.MalformedError):
+        together.reply_in(line, [[[get], [get]]])
