@@ -55,7 +55,7 @@ def check(data: bytes, subject: OwnRuntime) -> None:
 
 
 def check_deployment(data: bytes, subject: OwnRuntime) -> None:
-    """Raise Violation if an invalid module is deployed. No call follows, as it may never end."""
+    """Raise Violation if an invalid module is deployed. A valid one may loop, so it is not run."""
     play([Operation(UPLOAD, (data,))], subject)
 
 
@@ -94,6 +94,10 @@ class _Player:
             kind = "an invalid module" if module.startswith(HEADER) else "data without the header"
             owed = dataclasses.replace(FAILS, wording=f"a rejection, because of this flaw: {flaw}")
             require(not is_accepted, rules.VALIDATES, f"{kind} is deployed", owed)
+        elif isinstance(flaw, str):
+            has_failed = isinstance(self._call("invoke", "a", "{}"), Failure)
+            owed = dataclasses.replace(FAILS, wording=f"an error, because of this flaw: {flaw}")
+            require(has_failed, rules.INVOKES, "the call of an invalid module succeeds", owed)
         if is_accepted and "module_hash" in self._subject.operations:
             self._require_hash("a", module)
         elif not is_accepted:
