@@ -25,18 +25,23 @@ pytestmark = [
 ]
 
 RELOCK = "drop(entries); let mut entries = self.locked();"
+RELOCK_IN_C = "pthread_mutex_unlock(&store->lock); pthread_mutex_lock(&store->lock);"
 GAPS_IN_ADD = {
     "rust": ("is_none();", f"is_none(); {RELOCK}"),
     "go": (":= !s.has(key)", ":= !s.has(key)\n\ts.Unlock()\n\ts.Lock()"),
     "c": (
         "= !find(store, key);",
-        "= !find(store, key); pthread_mutex_unlock(&store->lock); pthread_mutex_lock(&store->lock);",
+        f"= !find(store, key); {RELOCK_IN_C}",
     ),
     "javascript": (
-        "this.locked(async () => (await this.read(key)) === null && this.put(key, value, Infinity))",
-        "this.get(key).then((found) => found === null && this.set(key, value))",
+        "locked(async () => (await this.read(key)) === null && this.put(key, value, Infinity))",
+        "get(key).then((found) => found === null && this.set(key, value))",
     ),
 }
+GAP_IN_TICK = ("    for (const [, job] of due)", "    await null;\n    for (const [, job] of due)")
+KEEPING = """let result = work(kept.get_or_insert(jobs));
+        let jobs = kept.clone().unwrap();
+        drop(kept);"""
 ADD = ("add", "a", b"2")
 
 
@@ -154,8 +159,7 @@ def test_a_run_finds_the_race_of_each_conditional_write(tmp_path, request, edit)
 
 
 def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
-    gap = ("    for (const [, job] of due)", "    await null;\n    for (const [, job] of due)")
-    farm, glue = project_of(tmp_path, "scheduler", "javascript", gap)
+    farm, glue = project_of(tmp_path, "scheduler", "javascript", GAP_IN_TICK)
     done = hunt(farm, "scheduler")
     shown = re.sub(r"(?m)^ +", "", done.stdout)
     calls = 'await scheduler.runDue();\n// returns ["a"]\n'
@@ -164,7 +168,7 @@ def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
     (crash,) = farm.crashes
     farm.triage("verify", crash)
     assert farm.crashes[crash]["state"] == "confirmed"
-    replace(glue, *reversed(gap))
+    replace(glue, *reversed(GAP_IN_TICK))
     assert farm.fuzz("replay", crash).code == 0
 
 
@@ -182,11 +186,23 @@ def test_a_replay_whose_threads_share_a_core_is_no_evidence_of_a_fix(store, monk
     assert caveats.observed == [(caveats.Kind.NO_SWITCHES, burst_check.NO_OVERLAP)]
 
 
-def test_the_gate_stops_a_file_that_loses_a_job(tmp_path):
-    settings = "persistent = true\nconcurrent = true"
-    farm, glue = project_of(tmp_path, "scheduler", "rust", settings=settings)
+def test_a_write_that_the_file_loses_shows_after_reopening(tmp_path):
+    # Only the file loses jobs, because a scheduler that is open remembers them.
+    edits = (
+        ("Mutex<()>);", "Mutex<Option<Jobs>>);"),
+        ("Mutex::new(()))", "Mutex::new(None))"),
+        ("let _alone = self.1.lock();", "let mut kept = self.1.lock().unwrap();"),
+        ("let result = work(&mut jobs);", KEEPING),
+    )
+    farm, _ = project_of(tmp_path, "scheduler", "rust", *edits, settings="persistent = true")
+    done = hunt(farm, "scheduler")
+    assert re.search(r"(?s)// afterwards:.*Scheduler::open\(.*expected: ", done.stdout), done.stdout
+
+
+def test_the_gate_stops_a_new_race(tmp_path):
+    farm, glue = project_of(tmp_path, "scheduler", "javascript", settings="concurrent = true")
     base = programs.commit(farm)
-    replace(glue, "let _alone = self.1.lock();", "drop(self.1.lock());")
+    replace(glue, *GAP_IN_TICK)
     programs.commit(farm)
     done = farm.fuzz("gate", "scheduler:concurrent", "--base", base, "--executions", "600")
     assert (done.code, "a race gives a wrong outcome" in done.stdout) == (1, True), done.stdout

@@ -36,8 +36,6 @@ from fuzzfarm.targets.toolkit.program.wire import Origin
 from fuzzfarm.targets.toolkit.servers.starting import last_words
 
 NO_OVERLAP: Final = "the program's threads have hardly run at the same time: give it two idle cores"
-FEWEST_OVERLAPS: Final = 200
-"""The rounds with overlapping calls below which a passing replay is no evidence of a fix."""
 _MOST_OUTPUT: Final = 4000
 _SANITIZER: Final = re.compile(r"\w+Sanitizer: (?!DEADLYSIGNAL)[a-zA-Z-]+(?: [a-z-]+-free| race)?")
 _failed: Final[dict[Burst, Tally]] = {}
@@ -80,7 +78,7 @@ def check(burst: Burst) -> None:
     else:
         remarks.untested(NO_OVERLAP)
     if not tally.failures:
-        if tally.overlaps < FEWEST_OVERLAPS:
+        if tally.lacks_overlaps(burst_oracle.REPLAY):
             caveats.add(caveats.Kind.NO_SWITCHES, NO_OVERLAP)
         return
     _failed[burst] = tally

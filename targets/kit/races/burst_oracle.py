@@ -26,6 +26,9 @@ from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Request
 SERIAL_CRASH: Final = "the calls crash even without threads: fix what the other checks report"
 SLOW_CALLS: Final = "the calls wait for more than half a second: shorten that for the test"
 IN_BUBBLE: Final = f"a call that waits for time while another runs {bubbles.OBSTACLE}"
+FEWEST_OVERLAPS: Final = 0.2
+PATIENCE: Final = 2
+"""A burst that lacks this share of its overlaps, as on a busy machine, gets so much more time."""
 CONTROL_FACTOR: Final = 5
 FEWEST_CONTROLS: Final = 128
 CONTROL_S: Final = 2.0
@@ -48,7 +51,7 @@ class Effort(NamedTuple):
 SEARCH: Final = Effort(rounds=64, overlaps=16, seconds=1.0)
 BLAME: Final = Effort(rounds=256, overlaps=64, seconds=0.5)
 REPLAY: Final = Effort(
-    rounds=3000, overlaps=1000, seconds=15.0, failures=10, sample=300, further_s=2.0
+    rounds=3000, overlaps=1000, seconds=5.0, failures=10, sample=300, further_s=2.0
 )
 
 
@@ -132,6 +135,10 @@ class Tally:
         """The number of rounds that have failed."""
         return self.wrong.total() or int(self.crash is not None)
 
+    def lacks_overlaps(self, effort: Effort) -> bool:
+        """Return whether the calls have overlapped so rarely that a pass shows little."""
+        return self.overlaps < FEWEST_OVERLAPS * effort.overlaps
+
     def is_complete(self, effort: Effort) -> bool:
         """Return whether the rounds so far show a pass, or the frequency of a failure."""
         if self.failures:
@@ -195,7 +202,10 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
     tally = Tally(model)
     is_allowed = functools.cache(model.allows)
     end_s = time.monotonic() + effort.seconds
-    while time.monotonic() < end_s and not tally.is_complete(effort):
+    while not tally.is_complete(effort):
+        is_patient = tally.lacks_overlaps(effort) and not tally.failures
+        if time.monotonic() > end_s + (PATIENCE * effort.seconds if is_patient else 0):
+            break
         size = min(batches.size, most)
         try:
             played = batches.play(model.burst, size)

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.toolkit.program import settings, wire
+from fuzzfarm.targets.toolkit.program import settings, together, wire
 from fuzzfarm.targets.toolkit.program.wire import MalformedError, Request, Status
 from fuzzfarm.targets.toolkit.references import load
 
