@@ -39,9 +39,6 @@ GAPS_IN_ADD = {
     ),
 }
 GAP_IN_TICK = ("    for (const [, job] of due)", "    await null;\n    for (const [, job] of due)")
-KEEPING = """let result = work(kept.get_or_insert(jobs));
-        let jobs = kept.clone().unwrap();
-        drop(kept);"""
 ADD = ("add", "a", b"2")
 
 
@@ -191,8 +188,10 @@ def test_a_write_that_the_file_loses_shows_after_reopening(tmp_path):
     edits = (
         ("Mutex<()>);", "Mutex<Option<Jobs>>);"),
         ("Mutex::new(()))", "Mutex::new(None))"),
-        ("let _alone = self.1.lock();", "let mut kept = self.1.lock().unwrap();"),
-        ("let result = work(&mut jobs);", KEEPING),
+        ("impl FnOnce", "impl Fn"),
+        ("let _alone = self.1.lock();", ""),
+        ("work(&mut jobs);", "work(self.1.lock().unwrap().get_or_insert(jobs.clone()));"),
+        ("let lines =", "work(&mut jobs); let lines ="),
     )
     farm, _ = project_of(tmp_path, "scheduler", "rust", *edits, settings="persistent = true")
     done = hunt(farm, "scheduler")
@@ -256,6 +255,17 @@ def test_locks_in_opposite_orders_are_a_deadlock(store):
     )
     violation = violation_of(burst_of(remote, ADD, ("delete", "a")))
     assert (violation.rule, violation.symptom) == ("no-deadlock", "two calls end in a deadlock")
+
+
+def test_tasks_that_await_each_other_are_a_deadlock(store):
+    waiting = """add(key, value) {
+    if (this.isAdding) return new Promise(() => {});
+    this.isAdding = true;
+    this.locked(() => (this.isAdding = false));"""
+    violation = violation_of(
+        burst_of(store("javascript", ("add(key, value) {", waiting)), ADD, ADD)
+    )
+    assert violation.rule == "no-deadlock"
 
 
 @pytest.mark.parametrize(
