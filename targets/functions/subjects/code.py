@@ -53,8 +53,8 @@ class OwnRuntime:
             if self.has("triggers"):
                 self.trigger_kinds = [*map(str, self._answer(runtime, "trigger_kinds"))]
         for part, needed in PARTS.items():
-            if missing := [name for name in needed if name not in self.operations]:
-                remarks.unchecked(part, ", ".join(missing))
+            if absent := [name for name in needed if name not in self.operations]:
+                remarks.unchecked(part, ", ".join(absent))
 
     def has(self, part: str) -> bool:
         """Return whether the runtime has the operations for one of `PARTS`."""
