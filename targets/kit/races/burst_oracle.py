@@ -154,8 +154,10 @@ def tally_of(burst: Burst, effort: Effort) -> Tally:
     if tally.size > 1 and tally.crash is not None and tally.crash.cause.is_limit:
         if tally.crash.cause is Cause.MEMORY or bubbles.stalls_caller(tally.crash):
             batches.most = 1
-        # Many objects or many short waits also exceed a limit.
-        tally = _repeated(model, batches, effort, 1)
+        # Many objects or many short waits also exceed a limit, so only a single one can show a
+        # deadlock. That is slower, and deserves the effort of a replay.
+        batches.size = 1
+        tally = _repeated(model, batches, REPLAY if batches.most > 1 else effort, 1)
     if tally.crash is not None and bubbles.stalls_caller(tally.crash):
         raise NoVerdict(IN_BUBBLE)
     if not tally.failures or _is_steady(tally, batches):

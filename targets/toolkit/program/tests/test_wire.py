@@ -72,9 +72,13 @@ def test_a_map_keeps_keys_that_python_could_not_hash_or_find_again():
 
 
 def test_the_example_in_the_reference_is_valid():
-    first, *replies = re.findall(r"(?m)^< (.*)", PAGE.read_text())
+    first, *replies, of_threads = re.findall(r"(?m)^< (.*)", PAGE.read_text())
     assert "normalize" in wire.greeting_in(first.encode()).operations
     assert [wire.reply_in(line.encode()).value for line in replies] == ["SELECT ?", None, "no"]
+    add, other = (wire.Request("store.add", 5, ("a", b"1"), number) for number in (0, 1))
+    rounds = [[[add], [add]], [[other], [wire.Request("store.get", 5, ("a",), 1)]]]
+    assert f"> {together.line_of(rounds).decode()}" in PAGE.read_text()
+    assert len(together.reply_in(of_threads.encode(), rounds).rounds) == 2
 
 
 @pytest.mark.parametrize("target", TARGETS)
