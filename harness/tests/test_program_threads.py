@@ -84,9 +84,12 @@ def violation_of(burst):
     return raised.value
 
 
-def hunt(farm, target):
+def first_finding(farm, target):
     arguments = ("run", f"{target}:concurrent", "--seconds", "240", "--jobs", "1")
-    return farm.hunt(*arguments, crashes=1)
+    done = farm.hunt(*arguments, crashes=1)
+    replayed = [name for name, record in farm.crashes.items() if record["state"] == "confirmed"]
+    assert replayed, done.stdout
+    return farm.triage("show", replayed[0]).stdout
 
 
 @pytest.mark.parametrize("language", languages.LANGUAGES)
@@ -149,16 +152,15 @@ def test_a_key_that_is_added_twice_is_shown_with_its_frequency(store, language):
 )
 def test_a_run_finds_the_race_of_each_conditional_write(tmp_path, request, edit):
     farm, _ = project_of(tmp_path, "kv", "rust", edit)
-    done = hunt(farm, "kv")
+    shown = first_finding(farm, "kv")
     name = request.node.callspec.id
-    assert re.search(rf"(?s)// thread 1:.*store\.{name}\(.*expected: ", done.stdout), done.stdout
-    assert re.search(r"// in [\d,]+ of [\d,]+ rounds:", done.stdout)
+    assert re.search(rf"(?s)// thread 1:.*store\.{name}\(.*expected: ", shown), shown
+    assert re.search(r"// in [\d,]+ of [\d,]+ rounds:", shown)
 
 
 def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
     farm, glue = project_of(tmp_path, "scheduler", "javascript", GAP_IN_TICK)
-    done = hunt(farm, "scheduler")
-    shown = re.sub(r"(?m)^ +", "", done.stdout)
+    shown = first_finding(farm, "scheduler")
     calls = 'await scheduler.runDue();\n// returns ["a"]\n'
     assert f"rounds:\n// task 1:\n{calls}// task 2, at the same time:\n{calls}" in shown
     assert 'expected: ["a"] and [], or [] and ["a"] from runDue and runDue' in shown
@@ -194,8 +196,8 @@ def test_a_write_that_the_file_loses_shows_after_reopening(tmp_path):
         ("let lines =", "work(&mut jobs); let lines ="),
     )
     farm, _ = project_of(tmp_path, "scheduler", "rust", *edits, settings="persistent = true")
-    done = hunt(farm, "scheduler")
-    assert re.search(r"(?s)// afterwards:.*Scheduler::open\(.*expected: ", done.stdout), done.stdout
+    shown = first_finding(farm, "scheduler")
+    assert re.search(r"(?s)// afterwards:.*Scheduler::open\(.*expected: ", shown), shown
 
 
 def test_the_gate_stops_a_new_race(tmp_path):
