@@ -28,13 +28,13 @@ def case_in(failure: Failure, test: str) -> CaseReport:
 
 
 def without_draw_numbers(failure: Failure) -> Failure:
-    """Show each value of `st.data()` below its step, without the number that Hypothesis gives it.
+    """Show each value of `st.data()` without the number that Hypothesis gives it.
 
     Those numbers only help the author of the test, and a built-in check is not the user's.
     """
 
     def plain(text: str) -> str:
-        return _DRAW.sub(lambda draw: f"{draw[1]}  {draw[2] or 'with'} ", text)
+        return _DRAW.sub(lambda draw: f"{draw[1]}{draw[2] or 'generated'}: ", text)
 
     case = failure.case
     if case is not None:

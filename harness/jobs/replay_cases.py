@@ -68,7 +68,7 @@ class ReplayCase:
         older: tuple[str, ...] = ()
         if failure and (failure.server or failure.tool):
             older = former(failure, ())
-        elif failure and failure.application and self.crash:
+        elif failure and (failure.application or failure.former) and self.crash:
             older = former(failure, self.crash.example.own)
         elif failure and self.crash:
             older = twelfth(failure, self.crash.example.own)

@@ -226,8 +226,8 @@ def _checks(record: RunRecord) -> dict[str, list[str]]:
 
 
 def named_tests(record: RunRecord) -> Iterator[SuiteTestFinished]:
-    """Yield the results of all suites. If several have run, each scenario follows its job."""
-    checks = {job.partition("#")[0] for job in record.suites}
+    """Yield the results of all suites. Among several jobs, a scenario is named with its own."""
+    checks = {job.partition("#")[0] for job in (*record.suites, *record.finished)}
     for job, tests in record.suites.items():
         if len(checks) == 1 or _collects_tests(record, job):
             yield from tests

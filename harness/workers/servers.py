@@ -14,6 +14,7 @@ from fuzzfarm.harness.failures.failure import Failure, from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.targets.support.web_applications import attribution_of
 from fuzzfarm.targets.toolkit.calls import ProcessEndedError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.program.outcomes import ProgramCrash
@@ -79,6 +80,9 @@ def failure_of(error: BaseException) -> Failure:
         from fuzzfarm.harness.failures.program_reports import of_check
 
         return of_check(error, plain)
+    if isinstance(error, Violation) and error.former_error is not None:
+        former = fingerprint(from_exception(error.former_error), ())
+        return dataclasses.replace(plain, former=former)
     if not is_failure(error):
         return _attributed(plain, error)
     from fuzzfarm.harness.failures.server_reports import named  # the parsers are slow to import

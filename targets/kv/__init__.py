@@ -11,6 +11,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Fuzz,
     Machine,
     Property,
+    QuickSuite,
     Subject,
     Suite,
     Target,
@@ -146,6 +147,12 @@ TARGET = Target(
                 timeout_s=60.0,  # a replay tries every switch point
             ),
         ),
+        "bursts": QuickSuite(
+            check=f"{ME}.checks.concurrent.bursts:check",
+            scenarios=("writes",),
+            summary="each conditional write is atomic when clients send it for many keys at once",
+            subjects=RESP_SERVERS,
+        ),
         "wire": Wire(
             graph=f"{ME}.checks.wire.graph:build",
             check=f"{ME}.checks.wire.check:check",
@@ -163,7 +170,7 @@ TARGET = Target(
                 "ends": "keys expire at most 50 ms early and 200 ms late",
                 "compression": "every value is read back unchanged",
                 "tenants": "each tenant can read only its own keys",
-                "memory": "writes fail with OOM, and stored data stays intact",
+                "memory": "writes are rejected or evict keys, and stored data stays intact",
             },
         ),
         "settings": Property(

@@ -503,6 +503,13 @@ class Suite(Check):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class QuickSuite(Suite):
+    """A suite of a few seconds, which runs with the other checks of its target."""
+
+    needs_full_name = False
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Schedules(Check):
     """A check whose inputs are fault schedules, which are played against a real cluster."""
 

@@ -63,6 +63,11 @@ def separately() -> Iterator[None]:
         _judging.failed.setdefault(key, violation)
 
 
+def is_wanted(key: str) -> bool:
+    """Return whether the input asks only for the failure with this key. Others need no test."""
+    return _judging.wanted == key.encode()
+
+
 @contextlib.contextmanager
 def collecting(data: bytes) -> Iterator[dict[bytes, Violation]]:
     """Let the scenario `data` pass its separate failures. At the end, each has its input here."""

@@ -72,5 +72,5 @@ def test_drawn_values_lose_their_numbers():
 
     plain = without_draw_numbers(failure)
 
-    assert plain.case.steps == (steps[0], "  with (b'GET', b'a')", "  key b'a'")
+    assert plain.case.steps == (steps[0], "generated: (b'GET', b'a')", "key: b'a'")
     assert plain.text == "\n".join(plain.case.steps)

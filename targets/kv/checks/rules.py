@@ -1,4 +1,4 @@
-"""The rules for every store in this process."""
+"""The rules for stores and servers."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _COMMANDS: Final = "the Redis commands of the same names"
+_REFERENCE: Final = "the reference of Redis commands"
 
 ANSWERS: Final = Rule(
     "answers", "Each call answers as a dictionary with deadlines would.", _COMMANDS
@@ -22,4 +23,14 @@ CAPACITY: Final = Rule(
     DECLARED,
     Severity.RESOURCES,
     needs=("capacity",),
+)
+
+REPLIES: Final = Rule("replies", "A command has the reply and the effect of Redis.", _REFERENCE)
+ACCEPTS: Final = Rule("accepts", "A valid command gets no error.", _REFERENCE)
+REJECTS: Final = Rule("rejects", "A command that cannot be applied gets an error.", _REFERENCE)
+REJECTS_MALFORMED: Final = Rule(
+    "rejects-malformed", "Invalid arguments get an error.", _REFERENCE, Severity.LENIENCY
+)
+ATOMIC: Final = Rule(
+    "atomic", "Concurrent commands take effect one after another.", "linearizability"
 )

@@ -90,12 +90,20 @@ class Response:
     """
     looks: list[Reply] = dataclasses.field(default_factory=list)
     """The replies to the commands in `LOOKS` and to the length command, for each inspected key."""
+    keys: Sequence[bytes] = ()
+    """The keys that were inspected."""
     closed: bool = False
     """Whether the server closed the connection at this command."""
     resp3: bool = False
     """Whether the server sent a RESP3-only frame, although the client uses RESP2."""
     given_up: bool = False
     """Whether the reply was not read, because a connection that used a transaction was lost."""
+
+    def look_at(self, index: int) -> tuple[bytes, bytes]:
+        """Return the command that has given one of the `looks`."""
+        number, look = divmod(index, len(LOOKS) + 1)
+        key = self.keys[number]
+        return (*LOOKS, LENGTHS[key[:1]])[look], key
 
 
 @dataclasses.dataclass(slots=True)
@@ -190,7 +198,8 @@ class SequenceSender:
                 marker_text = b"#%d" % number
                 data.append(self._marker.request(marker_text))
             if (name in self._writes or name in _ENDS) and not dialog.life_ms(words):
-                for key in dict.fromkeys(keys[:MOST_LOOKED_AT]):
+                response.keys = [*dict.fromkeys(keys[:MOST_LOOKED_AT])]
+                for key in response.keys:
                     named = self._prefix + key
                     data += [encode((look, named)) for look in (*LOOKS, LENGTHS[key[:1]])]
                     looks += len(LOOKS) + 1

@@ -9,8 +9,11 @@ import dataclasses
 import re
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
+from fuzzfarm.targets.kv.checks import rules
+from fuzzfarm.targets.kv.checks.exchanges import Facts, Missing, shown
+from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 _TYPES: Final = {
     "nothing": "nil",
@@ -50,6 +53,11 @@ _PHRASES: Final = {
     r"^(machine: \w+) behind": r"\1 after",
 }
 """The replacement for each pattern in a key. They are applied in order."""
+_CHECK: Final = re.compile(r"^(?:kv|wire): ")
+_OF_ARGUMENTS: Final = re.compile(
+    rb"(?i)syntax error|number of arguments|unsupported option|not compatible|invalid expire time"
+)
+"""The errors that a command gets whatever the server stores."""
 
 
 def sentence(key: str) -> str:
@@ -67,6 +75,37 @@ def violation(key: str, detail: str = "", **replies: object) -> Violation:
     """Return the violation for a crash key. `replies` may give `expected` and `actual`."""
     typed: dict[str, Any] = {name: _typed(reply) for name, reply in replies.items()}
     return Violation(sentence(key), detail, key=key, **typed)
+
+
+def mismatch(error: Violation, actual: Reply | Missing, expected: Reply) -> Violation:
+    """Add the expected reply and the broken rule to the violation for a reply, and return it."""
+    error.facts = Facts(shown(expected))
+    if isinstance(actual, Missing):
+        return error
+    if isinstance(actual, Refusal) == isinstance(expected, Refusal):
+        return rules.REPLIES.broken(error)
+    if not isinstance(expected, Refusal):
+        return rules.ACCEPTS.broken(error)
+    rule = rules.REJECTS_MALFORMED if _OF_ARGUMENTS.search(expected) else rules.REJECTS
+    return rule.broken(error)
+
+
+def at_step(error: Violation, step: str) -> Violation:
+    """Return the violation for a lost connection or a timeout with the step at which it happened.
+
+    Without that, all of them would be one crash. Its ID stays an alias.
+    """
+    summary = f"{step}: {_CHECK.sub('', error.summary)}"
+    key = f"{step}: {_CHECK.sub('', error.oracle)}"
+    if isinstance(error, ServerFailure):
+        named: Violation = ServerFailure(summary, error.code, error.output, key=key)
+    else:
+        named = Violation(summary, error.detail, key=key)
+        for note in getattr(error, "__notes__", ()):
+            if not note.startswith(KEY_NOTE):
+                named.add_note(note)
+    named.former_key = error.oracle
+    return named
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""Assesses and explains the failures of the user's store. Those of servers keep their reports."""
+"""Explains the failures of the user's store. `servers` explains those of a server."""
 
 from __future__ import annotations
 

@@ -97,19 +97,19 @@ def installed() -> Pair:
 def at_address(address: str) -> Pair:
     """Attach to the server at `host:port`. Raise FarmError if it cannot be tested safely."""
     server = Shared(address)
-    return Pair(server, judge(), server)
+    return Pair(server, judge(), server, name=address)
 
 
 def of_entry(record: Mapping[str, Any]) -> Pair:
     """Return the server of an entry in the project's settings, by its command or its address."""
     entry = from_record(record)
     server = Started(entry) if entry.command else Shared(entry.address, entry)
-    return Pair(server, judge(), server)
+    return Pair(server, judge(), server, name=entry.name)
 
 
 def _program(path: str) -> Pair:
     server = Private("the server", redis(path), SMALL)
-    return Pair(server, judge(), server)
+    return Pair(server, judge(), server, name=pathlib.Path(path).name)
 
 
 def _of_package(module: str, path: str) -> Pair:

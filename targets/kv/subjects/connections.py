@@ -9,10 +9,11 @@ from typing import Final
 
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
 from fuzzfarm.targets.kv.subjects.dialect_connection import Adapted
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
-from fuzzfarm.targets.toolkit.wire.resp_client import PATIENCE_S, Closed, Hung, Reply, Talk
+from fuzzfarm.targets.toolkit.wire.resp_client import PATIENCE_S, Closed, Hung, Refusal, Reply, Talk
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 REDIS: Final = Dialect()
@@ -35,6 +36,21 @@ class NumberedConnections:
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection. Raise Closed if the server does not accept it."""
         raise NotImplementedError
+
+    def connect_up_to(self, count: int) -> list[Talk]:
+        """Open as many of `count` connections as the server's limit allows, but at least one."""
+        talks = [self.connect()]
+        while len(talks) < count and (talk := self._connect_if_served()) is not None:
+            talks.append(talk)
+        return talks
+
+    def _connect_if_served(self) -> Talk | None:
+        with contextlib.ExitStack() as stack, contextlib.suppress(Closed, Hung):
+            talk = stack.enter_context(contextlib.closing(self.connect()))
+            if not isinstance(talk.ask(b"DEL", key_prefix()), Refusal):
+                stack.pop_all()
+                return talk
+        return None
 
     @property
     def dialect(self) -> Dialect:

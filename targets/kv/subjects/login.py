@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
+from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
-from fuzzfarm.targets.toolkit.wire.resp_client import Malformed, Refusal, Reply, Talk
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Malformed, Refusal, Reply, Talk
+
+_TOO_MANY: Final = re.compile(rb"(?i)(?:max|too many).*(?:clients|connections)")
 
 
 def logged_in(talk: Talk, entry: ServerSettings) -> Talk:
@@ -32,7 +35,12 @@ def must_accept(
     what: str = "the farm's keys",
     settings: str = "user and password",
 ) -> None:
-    """Raise FarmError if the reply is an error. The message advises to check `settings`."""
+    """Raise FarmError if the reply is an error. The message advises to check `settings`.
+
+    Raise Closed instead if the server has too many connections.
+    """
+    if isinstance(reply, Refusal) and _TOO_MANY.search(reply):
+        raise Closed(reply.decode("utf-8", "replace"))
     if isinstance(reply, Refusal):
         raise FarmError(
             f"{_named(entry)} rejects {what}: {reply.decode('utf-8', 'replace').rstrip('.')}; "

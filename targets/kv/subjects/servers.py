@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.checks.sending import CommandServer
-from fuzzfarm.targets.kv.checks.wording import violation
+from fuzzfarm.targets.kv.checks.wording import at_step, violation
 from fuzzfarm.targets.kv.inputs import commands, supported_commands
 from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.servers import launcher
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire.resp_client import (
     PATIENCE_S,
@@ -224,26 +224,47 @@ def reporting(server: object) -> contextlib.AbstractContextManager[None]:
 
 
 @contextlib.contextmanager
-def watched(*servers: CommandServer) -> Iterator[None]:
+def watched(*servers: CommandServer, step: str = "") -> Iterator[None]:
+    """Run a block like `watching`, but count it as untested if it ends without a verdict."""
+    try:
+        with watching(*servers, step=step):
+            yield
+    except Undecided as nothing:
+        nothing.remark()
+
+
+@contextlib.contextmanager
+def watching(*servers: CommandServer, step: str = "") -> Iterator[None]:
     """Monitor the servers during a block, and raise Violation if one of them crashes or hangs.
 
-    The last server is the subject. If a server was only slow, or was disturbed from outside, the
-    block ends without a verdict and the run's summary reports that.
+    The last server is the subject. `step` names the check and the command, for a failure that no
+    report of the server names. Raise Undecided if a server was only slow, or was disturbed.
     """
     try:
         with reporting(servers[-1]):
             try:
                 yield
-            except (Closed, Hung, ConnectionError) as error:
-                for server in servers:
-                    what, answer = server.examine()
-                    if what:
-                        raise violation(f"kv: the server {what}", answer) from None
-                if isinstance(error, Hung):
-                    raise Undecided(LATE, SLOW) from None
-                raise
-    except Undecided as nothing:
-        nothing.remark()
+            except (Closed, Hung, Malformed, ConnectionError) as error:
+                raise _loss(servers, error, step) from None
+    except ServerFailure as failure:
+        if step and failure.summary == HUNG:
+            raise at_step(failure, step) from None
+        raise
+
+
+def _loss(servers: Sequence[CommandServer], error: Exception, step: str) -> Exception:
+    """Return the error for a missing reply, after examining the servers."""
+    for server in servers:
+        what, answer = server.examine()
+        if what:
+            found = violation(f"kv: the server {what}", answer)
+            return at_step(found, step) if step else found
+    if isinstance(error, Hung):
+        return Undecided(LATE, SLOW)
+    what = "malformed reply" if isinstance(error, Malformed) else "the server closes the connection"
+    found = Violation(f"{step or 'kv'}: {what}", str(error))
+    found.former_error = error
+    return found
 
 
 class Pair:
@@ -255,12 +276,15 @@ class Pair:
         judge: Private,
         networked: CommandServer | None,
         configured: Callable[[Mapping[str, Any]], Private] | None = None,
+        name: str = "",
     ) -> None:
         """Pair the servers, and make them the source of this process's command repertoire.
 
         `networked` is the subject's TCP form, which may be `subject` itself, or None if it has
-        none. `configured` creates a reference server with the given settings.
+        none. `configured` creates a reference server with the given settings. A subject with a `name`
+        is a real server, whose findings are shown as commands.
         """
+        self.name = name
         self.subject = subject
         self.judge = judge
         self.networked = networked

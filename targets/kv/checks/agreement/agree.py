@@ -19,19 +19,22 @@ from fuzzfarm.targets.kv.checks.confirmed_differences import (
     passed_over,
     passing_over,
 )
+from fuzzfarm.targets.kv.checks.exchanges import Attempt
 from fuzzfarm.targets.kv.checks.safe_steps import confine
 from fuzzfarm.targets.kv.checks.sending import CommandServer
-from fuzzfarm.targets.kv.checks.wording import violation
+from fuzzfarm.targets.kv.checks.wording import at_step, mismatch, violation
 from fuzzfarm.targets.kv.inputs import dialog, supported_commands
 from fuzzfarm.targets.kv.inputs.commands import Command
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep, sendable
 from fuzzfarm.targets.kv.subjects.connections import dialect_of
-from fuzzfarm.targets.kv.subjects.servers import Pair, watched
+from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Malformed
 
 AGAIN: Final = 2
 """The number of replays in which a difference must repeat."""
@@ -88,7 +91,7 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
         began_s = time.monotonic()
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
         try:
-            with tidy, watched(pair.judge, subject):
+            with tidy, watched(pair.judge, subject, step="agree"):
                 _compare(data, steps, pair, subject, short=short and subject is pair.networked)
         finally:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
@@ -138,13 +141,29 @@ def _compare(
     if isinstance(subject, Shared):
         subject.admit(load_bytes, data)
         prefix = subject.prefix
-    note(
-        "sent over TCP" if subject is pair.networked else "sent in-process",
-        lambda: dialog.write(
-            step.step if isinstance(step, SendableStep) else step for step in steps
-        ),
-    )
+
+    def sent() -> list[Step]:
+        return [step.step if isinstance(step, SendableStep) else step for step in steps]
+
+    how = "sent over TCP" if subject is pair.networked else "sent in-process"
+    note(how, lambda: dialog.write(sent()))
     match = Match(steps, pair, subject, short, prefix, passed_over(data))
+    attempts.record(Attempt(sent, match.story))
+    try:
+        _confirm(data, match)
+    except ServerFailure as failure:
+        if failure.summary != HUNG or not isinstance(subject, Private):
+            raise
+        command = ""
+        with contextlib.suppress(Closed, Malformed):  # another bug has come first
+            command = match.hanging_command()
+        subject.stop()
+        raise at_step(failure, f"agree: {command}" if command else "agree") from None
+
+
+def _confirm(data: bytes, match: Match) -> None:
+    """Raise Violation for a difference that repeats."""
+    prefix = match.prefix
     known = supported_commands.current().known
     is_fuzzing = resource.every > 1
     found = match.difference()
@@ -159,6 +178,8 @@ def _compare(
         # The name becomes the crash ID, and it may quote a key from a malformed reply.
         name = found[0].replace(prefix.decode(), "") if prefix else found[0]
         error = violation(name, found[1], **match.replies)
+        if match.compared is not None:
+            mismatch(error, *match.compared)
         if is_fuzzing and (needed := match.hiding(known.familiar())):
             known.waiting.append(passing_over(needed, data))
         raise error

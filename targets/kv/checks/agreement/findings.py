@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from fuzzfarm.targets.kv.checks.exchanges import Exchange, Missing
 from fuzzfarm.targets.kv.checks.sending import LOOKS, Response
 from fuzzfarm.targets.kv.inputs import dialog
 from fuzzfarm.targets.kv.inputs.dialog import Step
+from fuzzfarm.targets.kv.inputs.sendable import SendableStep
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 
@@ -36,6 +40,30 @@ def replies_of(response: Response, right: Response, *, of_keys: bool = False) ->
     if response.trouble:
         return {"expected": right.reply}
     return {"expected": right.reply, "actual": response.reply}
+
+
+def reply_of(response: Response) -> Reply | Missing:
+    """Return the reply of a response, or the placeholder if none has arrived."""
+    is_missing = response.reply is None and (response.trouble or response.given_up)
+    return Missing.UNANSWERED if is_missing else response.reply
+
+
+def exchanges_of(
+    steps: Sequence[Step | SendableStep], responses: Sequence[Response]
+) -> list[Exchange | str]:
+    """Return the steps with their replies. A failure at the last may have lost earlier replies."""
+    plain = [step.step if isinstance(step, SendableStep) else step for step in steps]
+    has_several = any(isinstance(step, dialog.Send) and step.speaker > 1 for step in plain)
+    story: list[Exchange | str] = []
+    for index, step in enumerate(plain):
+        if isinstance(step, dialog.Wait):
+            story.append(f"{step.ms} ms later")
+            continue
+        reply = reply_of(responses[index]) if responses else Missing.UNANSWERED
+        if reply is Missing.UNANSWERED and index < len(plain) - 1:
+            reply = Missing.UNREAD
+        story.append(Exchange(step.words, reply, step.speaker if has_several else None))
+    return story
 
 
 def _key_states(response: Response) -> list[dict[str, Reply]]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import time
 from collections.abc import Sequence
@@ -14,11 +15,18 @@ from fuzzfarm.targets.kv.checks.agreement.deviations import (
     is_excused,
     terms_of,
 )
-from fuzzfarm.targets.kv.checks.agreement.findings import compared_at, manner_of, replies_of
+from fuzzfarm.targets.kv.checks.agreement.findings import (
+    compared_at,
+    exchanges_of,
+    manner_of,
+    replies_of,
+    reply_of,
+)
 from fuzzfarm.targets.kv.checks.agreement.repairs import is_of_type, repaired
 from fuzzfarm.targets.kv.checks.agreement.unspecified import Choice, choices, keys_of
 from fuzzfarm.targets.kv.checks.compare import PLAIN, Terms, difference, kind
 from fuzzfarm.targets.kv.checks.confirmed_differences import Found
+from fuzzfarm.targets.kv.checks.exchanges import Exchange, Missing, Words
 from fuzzfarm.targets.kv.checks.safe_steps import confine
 from fuzzfarm.targets.kv.checks.sending import LOOKS, CommandServer, Response, SequenceSender
 from fuzzfarm.targets.kv.inputs import dialog, supported_commands
@@ -54,12 +62,14 @@ _ANY_ORDER: Final = {b"hash": Terms(pairs=True), b"set": Terms(unordered=True)}
 _KEY_DIFFERS: Final = "it leaves a key behind that differs in"
 LOOKED: Final = ("whether it exists", "its type", "its time to live", "its length")
 
-Contents = tuple[str, str, str, Reply, Reply]
-"""A difference in stored data: key type, kind of difference, details, actual and expected reply."""
+Contents = tuple[str, str, Words, Reply, Reply]
+"""A difference in stored data: key type, kind of difference, query, actual and expected reply."""
 SAME: Final[Found] = ("", "")
 EXCUSED: Final[Found] = ("", "excused")
 MOST_REPAIRS: Final = 12
 """The number of known differences that are passed over in one reply."""
+HANG_S: Final = 1.0
+"""The seconds to wait for each reply of a server that is known to hang on one of them."""
 
 
 def is_users(server: CommandServer) -> bool:
@@ -105,6 +115,12 @@ class Match:
     """Whether the difference already has its final name, without a search for relevant options."""
     replies: dict[str, object] = dataclasses.field(default_factory=dict)
     """The `expected` and `actual` replies of the last difference, where it has them."""
+    compared: tuple[Reply | Missing, Reply] | None = None
+    """The subject's and the oracle's reply to the last command of the `story`, if they differ."""
+    _end: int | None = None
+    """The number of steps up to the last difference, or None if it needs them all."""
+    _query: Words = ()
+    """The command that has revealed the last difference, if that is in the stored data."""
     _choices: Sequence[Choice] = ()
     """The behaviour that is unspecified after each step. It is computed only after a difference."""
     _passed: list[Found] = dataclasses.field(default_factory=list)
@@ -126,6 +142,30 @@ class Match:
             self.found = ("", result[0])
         return result
 
+    def story(self) -> list[Exchange | str]:
+        """Return the steps up to the last difference, with the subject's replies."""
+        responses = self._responses[1] if self._responses else []
+        story = exchanges_of(self.steps[: self._end], responses)
+        if self._query and self.compared:
+            story.append(Exchange(self._query, self.compared[0]))
+        return story
+
+    def hanging_command(self) -> str:
+        """Return the command that gets no reply if all are sent one by one, or else "".
+
+        In a pipeline, a hang may also hold back the replies to earlier commands.
+        """
+        assert isinstance(self.subject, NumberedConnections), "only a process can be seen to hang"
+        with contextlib.closing(self.subject.connect(HANG_S)) as talk:
+            for end, sent in enumerate(self.steps, 1):
+                if isinstance(sent, SendableStep) and not sent.waits:
+                    try:
+                        talk.ask(*dialog.at(sent.step.words, dialog.now()))
+                    except Hung:
+                        self._end = end
+                        return sent.command.name
+        return ""
+
     def hiding(self, familiar: frozenset[Found]) -> set[Found]:
         """Return the familiar differences that hide another one in the last run, if any do."""
         if self.found not in familiar:
@@ -137,6 +177,7 @@ class Match:
     def _judged(self, *, last: bool) -> Found | None:
         """Compare the replies of the last run, and then the data that it has left."""
         self.replies, self.found, self.is_named = {}, SAME, True
+        self.compared, self._end, self._query = None, None, ()
         self._passed.clear()
         theirs, mine = self._responses
         queues: dict[int, list[SendableStep]] = {}
@@ -155,16 +196,14 @@ class Match:
                     return self._deadly(what, last_words)
             manner = manner_of(response, right) if self.short else ""
             if manner:
-                self.replies = replies_of(response, right)
+                self._record(index, of_keys=False)
                 return f"agree: {manner}", compared_at(sent.step)
             found = self._compared(index, queue, writes)
             if found == EXCUSED:
                 return None  # from here on, the two servers may be in different states
             items = queue if name == "EXEC" else [sent]
             if found != SAME and (response.trouble or not self._choice(index).covers(items)):
-                self.replies = replies_of(
-                    response, right, of_keys=found[1].startswith(_KEY_DIFFERS)
-                )
+                self._record(index, of_keys=found[1].startswith(_KEY_DIFFERS))
                 return self._name(index, found, last=last), compared_at(sent.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
                 queue.append(sent)
@@ -173,6 +212,18 @@ class Match:
         if writes or any(response.given_up for response in mine):
             return None
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
+
+    def _record(self, index: int, *, of_keys: bool) -> None:
+        """Keep the differing replies of a step, or those that show the keys that it wrote."""
+        right, response = (replies[index] for replies in self._responses)
+        self.replies = replies_of(response, right, of_keys=of_keys)
+        self._end = index + 1
+        look = self._differing_look(response, right) if of_keys else None
+        if look is None:
+            self.compared = reply_of(response), right.reply
+        else:
+            self._query = response.look_at(look)
+            self.compared = response.looks[look], right.looks[look]
 
     def _compared(self, index: int, queue: Sequence[SendableStep], writes: list[int]) -> Found:
         """Return the difference at a step, or `EXCUSED` if later steps cannot be compared.
@@ -291,6 +342,7 @@ class Match:
                 self._play(self.steps[:end])
                 again, words = self.subject.examine()
                 if again:
+                    self._end = end
                     line = dialog.line(sent.step).decode("latin-1")
                     return (
                         f"agree: {sent.command.name}: the server {again}",
@@ -313,6 +365,10 @@ class Match:
 
     def _of_looks(self, response: Response, right: Response) -> str:
         """Return the difference in the keys that a step wrote, or an empty string."""
+        index = self._differing_look(response, right)
+        return "" if index is None else f"{_KEY_DIFFERS} {LOOKED[index % len(LOOKED)]}"
+
+    def _differing_look(self, response: Response, right: Response) -> int | None:
         for index, (mine, theirs) in enumerate(zip(response.looks, right.looks, strict=False)):
             look = index % (len(LOOKS) + 1)
             terms = Terms(slack=2 + self.slow_ms) if LOOKED[look] == "its time to live" else PLAIN
@@ -320,8 +376,8 @@ class Match:
                 is_hlen = look == len(LOOKS) and b"hash" in right.looks[index - look : index]
                 if is_hlen and ENDED_FIELDS.excuses(self.steps):
                     continue
-                return f"{_KEY_DIFFERS} {LOOKED[look]}"
-        return ""
+                return index
+        return None
 
     def _of_replies(
         self, sent: SendableStep, mine: Reply, theirs: Reply, queue: Sequence[SendableStep]
@@ -388,7 +444,9 @@ class Match:
             supported_commands.current().known.count(
                 sent.command.name, sent.step.words, is_known=True
             )
-        type_, what, details, mine, theirs = found
+        type_, what, self._query, mine, theirs = found
+        self.compared = mine, theirs
+        details = compared_at(dialog.Send(self._query))
         self.replies = {"expected": theirs, "actual": mine}
         return f"agree: {name}it leaves a {type_} behind: {what}", details
 
@@ -448,7 +506,7 @@ class Match:
                 what, mine = self._unknown(type_.decode(), mine, theirs, terms)
                 if what and not is_excused(question, mine, theirs, claimed=self._claimed):
                     shown = tuple(name if word == key else word for word in question)
-                    return type_.decode(), what, compared_at(dialog.Send(shown)), mine, theirs
+                    return type_.decode(), what, shown, mine, theirs
         return None
 
     def _of_the_next(self) -> Found | None:

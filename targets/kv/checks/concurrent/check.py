@@ -4,29 +4,39 @@ from __future__ import annotations
 
 import threading
 import weakref
-from collections.abc import Callable
-from typing import Final
+from collections.abc import Callable, Iterator
+from typing import Final, cast
 
 from detangle import lin
 
+from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.concurrent.clients import Crowd
-from fuzzfarm.targets.kv.checks.concurrent.history import DONE, TooManyOrders, explain, plain
+from fuzzfarm.targets.kv.checks.concurrent.history import (
+    DONE,
+    Commands,
+    TooManyOrders,
+    explain,
+    plain,
+)
 from fuzzfarm.targets.kv.checks.concurrent.plan import Plan, within
+from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange, Facts, Missing
+from fuzzfarm.targets.kv.inputs.dialog import Send
 from fuzzfarm.targets.kv.subjects.python_client import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.subjects.shared_server import Shared, heed
-from fuzzfarm.targets.toolkit import custom_coverage, resource
+from fuzzfarm.targets.toolkit import attempts, custom_coverage, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
-from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Refusal, Reply
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 TRIES: Final = 100
 """The number of times that a replay runs a plan, because races occur only by chance."""
 TOO_MANY: Final = "too many commands overlapped to check their order: run on a less busy machine"
+AT_ONCE: Final = "the clients run at once:"
 
 _crowds: Final[weakref.WeakKeyDictionary[Private | Shared, Crowd]] = weakref.WeakKeyDictionary()
 
@@ -83,7 +93,7 @@ def check(plan: Plan, subject: Pair | Own) -> None:
         except Undecided as nothing:
             nothing.remark()
         return
-    with watched(subject.networked):
+    with watched(subject.networked, step="concurrent"):
         _check(plan, subject)
 
 
@@ -96,8 +106,13 @@ def _cover_replies(history: lin.History) -> None:
 
 def _check(plan: Plan, subject: Pair | Own) -> None:
     play = _players(subject)
-    for _ in range(0 if play is None else TRIES if resource.every <= 1 else 1):
-        assert play is not None  # otherwise the range is empty
+    if play is None:
+        return
+    steps = [Send(words, client) for client, own in enumerate(plan, 1) for words in own]
+    story: list[Exchange | str] = [AT_ONCE]
+    story += [Exchange(step.words, Missing.UNREAD, step.speaker) for step in steps]
+    attempts.record(Attempt(lambda: steps, lambda: story))
+    for tries in range(1, (TRIES if resource.every <= 1 else 1) + 1):
         history = play(plan)
         if isinstance(subject, Pair) and isinstance(subject.subject, Embedded):
             _cover_replies(history)
@@ -108,13 +123,41 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
             untested(TOO_MANY)
             return
         if stuck:
+            story[:] = [f"once in {tries} tries, {AT_ONCE}" if tries > 1 else AT_ONCE]
+            story += _unexplained(history)
             what = "the replies" if stuck == "them" else f"the reply to {stuck}"
-            raise Violation(
+            error = Violation(
                 f"no sequential order of the commands explains {what}",
                 text,
                 key=f"concurrent: no order explains {stuck}",
                 check="concurrent",
+                facts=Facts("the replies of some order of these commands", command=stuck),
             )
+            raise rules.ATOMIC.broken(error)
+
+
+def _unexplained(history: lin.History) -> Iterator[Exchange]:
+    """Yield the commands for a key whose replies no order explains."""
+    for operations in Commands().partition(history.operations):
+        of_key = lin.History()
+        of_key.operations = operations
+        if explain(of_key)[0]:
+            for operation in operations:
+                if operation.status != lin.FAIL:
+                    client = cast("int", operation.process) + 1
+                    yield Exchange(operation.arg, _reply_of(operation), client)
+            return
+
+
+def _reply_of(operation: lin.Operation) -> Reply | Missing:
+    if operation.status != lin.OK:
+        return Missing.UNANSWERED
+    match operation.output:
+        case ("error", str(kind)):
+            return Refusal(kind.encode())
+        case int() | bytes() | None as reply:
+            return reply
+    return Missing.UNREAD
 
 
 def _play_in_threads(plan: Plan, store: Own) -> lin.History:

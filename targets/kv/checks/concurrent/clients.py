@@ -12,10 +12,10 @@ from typing import Final
 from detangle import lin
 
 from fuzzfarm.targets.kv.checks.concurrent.history import plain
-from fuzzfarm.targets.kv.checks.concurrent.plan import Plan
+from fuzzfarm.targets.kv.checks.concurrent.plan import MOST_CLIENTS, Plan
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, Talk, encode
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PATIENCE_S: Final = 5.0
@@ -29,9 +29,9 @@ UNANSWERED: Final = (
 class PolledClient(Replies):
     """One connection, which is read only after the selector reports data."""
 
-    def __init__(self, server: NumberedConnections) -> None:
+    def __init__(self, talk: Talk) -> None:
         super().__init__()
-        self.socket = server.connect(PATIENCE_S).detach()
+        self.socket = talk.detach()
         weakref.finalize(self, self.socket.close)  # a `Crowd` lives until the process exits
 
     def more(self) -> None:
@@ -81,8 +81,9 @@ class Crowd:
 
         Raise Undecided if no command has a result: every order would explain that history.
         """
-        while len(self._clients) < len(plan):
-            self._clients.append(PolledClient(server))
+        if not self._clients:
+            self._clients = [*map(PolledClient, server.connect_up_to(MOST_CLIENTS))]
+        plan = plan[: len(self._clients)]
         history, answered = lin.History(), False
         left = [list(reversed(commands)) for commands in plan]
         opened: dict[int, lin.Operation] = {}
@@ -164,4 +165,4 @@ class Crowd:
         if operation is not None:
             history.info(operation)
         self._clients[number].socket.close()
-        self._clients[number] = PolledClient(server)
+        self._clients[number] = PolledClient(server.connect(PATIENCE_S))

@@ -10,11 +10,14 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.kv.checks.compare import Terms, difference
+from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange
 from fuzzfarm.targets.kv.checks.machine.keys import Keys
 from fuzzfarm.targets.kv.checks.machine.model import COMMANDS, answer
-from fuzzfarm.targets.kv.checks.wording import violation
+from fuzzfarm.targets.kv.checks.wording import mismatch, violation
+from fuzzfarm.targets.kv.inputs.dialog import Send
 from fuzzfarm.targets.kv.inputs.values import FEW, LONG
 from fuzzfarm.targets.kv.subjects.connections import dialect_of
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply, is_unknown
 from fuzzfarm.targets.toolkit.world.clock import Clock
@@ -135,6 +138,10 @@ class Steps(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
+        self._commands: list[Send] = []
+        """The commands so far, without those that only inspect their effects."""
+        self._story: list[Exchange | str] = []
+        attempts.record(Attempt(lambda: self._commands, lambda: self._story))
         self.store, self.clock = self.made()
         self.begin()
         self.keys = Keys()
@@ -166,6 +173,17 @@ class Steps(RuleBasedStateMachine):
                 if not sum(self.holds((look, key), behind=command[0]) for look in looks):
                     self.holds((b"GET", key), behind=command[0])
 
+    def repeat(self, command: tuple[bytes, ...]) -> None:
+        """Run a command of an earlier test case, with the wait that has followed it there."""
+        if command[0] != b"PEXPIRE":
+            self.do(command)
+        elif self.holds(command) and int(command[2]) <= SHORT_MS:
+            self._outwait(int(command[2]))
+
+    def _outwait(self, ms: int) -> None:
+        self.clock.wait(ms + 2)
+        self._story.append(f"{ms + 2} ms later")
+
     @precondition(lambda self: any(self.keys.kind(key) != "none" for key in KEYS))
     @rule(data=st.data(), ms=st.just(100_000) | st.integers(2, SHORT_MS), write=_WRITES)
     def end(self, data: st.DataObject, ms: int, write: tuple[bytes, ...]) -> None:
@@ -180,7 +198,7 @@ class Steps(RuleBasedStateMachine):
             self.holds((b"EXISTS", key, key), behind=b"PEXPIRE")
             self.clock.wait(1)
         else:
-            self.clock.wait(ms + 2)
+            self._outwait(ms)
         self.do((write[0], key, *write[1:]))
 
     @precondition(lambda self: self.clock.exact)
@@ -205,7 +223,14 @@ class Steps(RuleBasedStateMachine):
         sent = command
         if BIG in command:
             sent = [b"x" * 70_000 if word == BIG else word for word in command]
+        self._story.append(Exchange(tuple(sent)))
+        if not behind:
+            self._commands.append(Send(tuple(command)))
         reply = self.send_command(sent)
+        exchange = Exchange(tuple(sent), reply)
+        self._story.pop()
+        if not (behind or is_unknown(reply)):
+            self._story.append(exchange)
         self.slowest_ms = max(self.slowest_ms, self.clock() - self.keys.now_ms)
         if is_unknown(reply):
             self.lacks.add(form)
@@ -222,12 +247,15 @@ class Steps(RuleBasedStateMachine):
             name = command[0].decode()
             where = f"{name} behind {behind.decode()}" if behind else name
             shown = b" ".join(word[:40] for word in command).decode("latin-1")
-            raise violation(
+            if behind:
+                self._story.append(exchange)
+            error = violation(
                 f"machine: {where}: {found}",
                 f"compared with the model at `{shown}`",
                 expected=expected,
                 actual=reply,
             )
+            raise mismatch(error, reply, expected)
         return True
 
     def send_command(self, words: Sequence[bytes]) -> Reply:

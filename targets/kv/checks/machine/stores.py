@@ -109,7 +109,7 @@ class Served(Steps):
         Reject this test case if that is impossible.
         """
         emptied = False
-        with watched(self.store):
+        with watched(self.store, step="machine"):
             super().begin()
             emptied = True
         if not emptied:
@@ -121,7 +121,7 @@ class Served(Steps):
         Reject the test case if the server was only slow, or was stopped from outside.
         """
         replies: list[Reply] = []
-        with watched(self.store):
+        with watched(self.store, step=f"machine: {words[0].decode()}"):
             replies.append(super().send_command(words))
         return replies[0] if replies else reject()
 

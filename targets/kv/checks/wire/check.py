@@ -14,23 +14,25 @@ import weakref
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange, Facts, Missing
 from fuzzfarm.targets.kv.checks.wire import PREFIX, guard, requests
-from fuzzfarm.targets.kv.checks.wire.requests import LOGIN, LOST, WHOLE, ParsedRequests
+from fuzzfarm.targets.kv.checks.wire.requests import LOGIN, LOST, PARTIAL, WHOLE, ParsedRequests
 from fuzzfarm.targets.kv.checks.wire.server import Attacked
-from fuzzfarm.targets.kv.checks.wording import violation
+from fuzzfarm.targets.kv.checks.wording import at_step, violation
 from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import attempts, remarks
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.wire.resp_client import (
     Closed,
     Hung,
+    Line,
     Malformed,
     Refusal,
     Reply,
@@ -44,6 +46,8 @@ _NO_EFFECT: Final = encode((b"GET", OWN))
 """The first command on a connection to a user's server, which may lack PING."""
 _STATE: Final = frozenset({b"MULTI", b"EXEC"})
 """The commands that change the state of a connection, so that it cannot be reused."""
+_UNANSWERED: Final = "a command without a reply"
+_ENDS: Final = {WHOLE: "whole commands", PARTIAL: "a truncated frame", LOST: "a malformed frame"}
 _attacked: Final[weakref.WeakKeyDictionary[Pair, Attacked]] = weakref.WeakKeyDictionary()
 
 
@@ -66,6 +70,7 @@ class SequenceClient:
     """The text of the PING after its commands, or empty if the client half-closes instead."""
     gone: bool = False
     """Whether the server closed the connection while the client was writing."""
+    replies: list[Reply] = dataclasses.field(default_factory=list)
 
     @property
     def is_plain(self) -> bool:
@@ -93,6 +98,7 @@ def check(data: bytes, subject: Pair) -> None:
     if not _may_be_sent(clients, shared=server.is_shared):
         remarks.remark("inputs not sent because they might do more than access data")
         return
+    attempts.record(Attempt(lambda: dialog, lambda: _story(steps)))
     try:
         with server.watch():
             server.begin()
@@ -100,8 +106,10 @@ def check(data: bytes, subject: Pair) -> None:
                 _play(server, steps, clients)
             else:
                 _play_shared(server, server.shared, data, steps, clients)
-    except ServerFailure:
+    except ServerFailure as failure:
         server.stop()
+        if failure.summary == HUNG:
+            raise at_step(failure, _step_of(clients)) from None
         raise
     except Undecided as nothing:
         nothing.remark()
@@ -182,7 +190,7 @@ def _may_be_sent(clients: Iterable[SequenceClient], *, shared: bool) -> bool:
     return True
 
 
-def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[SequenceClient]) -> None:
+def _play(server: Attacked, steps: Sequence[Step], clients: Sequence[SequenceClient]) -> None:
     note("sent", lambda: _sent(steps))
     try:
         for client, data in _joined(server, steps):
@@ -201,7 +209,10 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[SequenceCli
         # This comes last, because a server reads a new connection later than an established one.
         server.round_trip(set().union(*(guard.keys_of(one.parsed.possible) for one in clients)))
     except (Closed, Hung) as error:
-        raise server.lost(error) from None
+        lost = server.lost(error)
+        if isinstance(lost, Violation) and not isinstance(lost, ServerFailure):
+            lost = at_step(lost, _step_of(clients))
+        raise lost from None
     except Malformed as error:
         raise Violation(
             "wire: the server sends an unexpected reply on a separate, idle connection",
@@ -209,7 +220,36 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[SequenceCli
             key="wire: the server answers another connection",
         ) from None
     for what, answer in filter(None, troubles):
-        raise violation(f"wire: {what}", answer)
+        found = violation(f"wire: {what}", answer)
+        found = at_step(found, _step_of(clients)) if what == _UNANSWERED else found
+        found.facts = Facts("one well-formed reply to each command")
+        raise found
+
+
+def _step_of(clients: Iterable[SequenceClient]) -> str:
+    """Return the name of the check with the most unusual thing that any client has sent."""
+    return f"wire: {_ENDS[max((client.parsed.end for client in clients), default=WHOLE)]}"
+
+
+def _story(steps: Sequence[Step]) -> list[Exchange | str]:
+    """Return the pieces that the clients have sent. Each client's replies follow its last one."""
+    numbers = {key: n for n, key in enumerate(dict.fromkeys(id(one) for one, _ in steps), 1)}
+    last = {id(client): at for at, (client, data) in enumerate(steps) if data}
+    story: list[Exchange | str] = []
+    for at, (client, data) in enumerate(steps):
+        number = numbers[id(client)]
+        if data is None:
+            story.append(f"client {number} disconnects")
+        elif data:
+            commands = requests.read(data, known=True).commands
+            command = commands[0] if commands and encode(commands[0]) == data else data
+            reply: Reply | Missing = Missing.UNREAD
+            if last[id(client)] == at:
+                reply = client.replies or Missing.UNANSWERED
+            if isinstance(reply, list) and len(reply) == 1:
+                reply = reply[0]
+            story.append(Exchange(command, reply, number if len(numbers) > 1 else None))
+    return story
 
 
 def _sent(steps: Sequence[Step]) -> list[tuple[str, bytes | str]]:
@@ -293,7 +333,7 @@ def _trouble(server: Attacked, client: SequenceClient) -> tuple[str, str] | None
     Raise Closed or Hung if the server itself must be examined.
     """
     assert client.talk is not None  # the caller selects connected clients
-    talk, parsed, replies = client.talk, client.parsed, list[Reply]()
+    talk, parsed, replies = client.talk, client.parsed, client.replies
     least = len(parsed.commands) + client.logins
     most = least + parsed.empty + (parsed.end != WHOLE)
     in_step = False
@@ -319,6 +359,7 @@ def _trouble(server: Attacked, client: SequenceClient) -> tuple[str, str] | None
         # the control connection shows whether it hangs.
     except Malformed as error:
         talk.close()
+        replies.append(Line(f"(malformed) {error}".encode()))
         return "what comes is no reply", str(error)
     if in_step and talk.is_empty:
         replies.pop()
@@ -333,7 +374,7 @@ def _trouble(server: Attacked, client: SequenceClient) -> tuple[str, str] | None
         return None  # the server drops pipelined commands, or closes at one that it rejects
     if 0 < len(replies) < least and not parsed.known:
         return None  # Redis 8 drops unauthenticated clients with unread replies to save memory
-    what = "a command without a reply" if len(replies) < least else "more replies than commands"
+    what = _UNANSWERED if len(replies) < least else "more replies than commands"
     return what, f"commands: {least}, replies: {replies!r:.500}"
 
 

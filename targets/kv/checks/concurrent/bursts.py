@@ -1,0 +1,233 @@
+"""The check `bursts`: clients send the same conditional write for thousands of keys at once.
+
+All clients pipeline their commands in one order of keys, so the server's threads keep meeting at
+the same key. On each key, every client's command counts as overlapping with all others.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import functools
+import time
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from detangle import lin
+
+from fuzzfarm.targets.kv.checks import rules
+from fuzzfarm.targets.kv.checks.concurrent import history
+from fuzzfarm.targets.kv.checks.concurrent.burst_table import BURSTS, Burst
+from fuzzfarm.targets.kv.checks.exchanges import Exchange, Facts, Words, shown
+from fuzzfarm.targets.kv.checks.machine.keys import Keys
+from fuzzfarm.targets.kv.checks.machine.model import answer
+from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watching
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.remarks import leave_out
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply, Talk, encode
+
+SCENARIOS: Final = ("writes",)
+CLIENTS: Final = 4
+KEYS: Final = 5000
+"""The number of keys of one burst at scale 1."""
+BATCH: Final = 500
+"""The number of keys for which a client sends its commands in one pipeline."""
+MOST_S: Final = 1.0
+"""The seconds at scale 1 after which the burst of a slow server gets no further keys."""
+REPEATS: Final = 20
+"""The number of bursts that a replay sends before it passes. A fix or a base must not be lucky."""
+KEY_BYTES: Final = 1000
+"""The memory for one key and its sources."""
+Outcome = tuple[Reply, ...]
+"""The replies to all commands for one key."""
+
+
+class _Step(NamedTuple):
+    words: Words
+    judged_as: Words
+    """The command of the model, which is empty if the model needs none."""
+    client: int | None = None
+    """The number of a client that sends the command together with the others."""
+
+
+def check(data: bytes, pair: Pair) -> str:
+    """Send the bursts that the server supports. Each race is a separate failure."""
+    _, scale = scenario.read(data, SCENARIOS)
+    server = pair.networked
+    if not isinstance(server, Private | Shared):
+        return "left out: this release has no TCP server"
+    wanted = [burst for burst in BURSTS if scenario.is_wanted(_key_of(burst))]
+    counts = {}
+    for burst in wanted or BURSTS:
+        with scenario.separately(), watching(server, step=f"bursts: {burst.name}"):
+            server.clear()
+            with contextlib.ExitStack() as stack:
+                talks = server.connect_up_to(CLIENTS)
+                for talk in talks:
+                    stack.callback(talk.close)
+                if len(talks) == 1:
+                    return "left out: the server serves one client at a time"
+                sender = _Sender(server, talks, burst)
+                if sender.is_testable():
+                    counts[burst.name] = sender.judge(scale, REPEATS if wanted else 1)
+    return f"{len(counts)} commands are atomic on {sum(counts.values()):,} keys"
+
+
+def _key_of(burst: Burst) -> str:
+    return f"bursts: {burst.name} is not atomic"
+
+
+def _steps(burst: Burst, clients: int) -> Iterator[_Step]:
+    def step(text: str, number: int, client: int | None = None) -> _Step:
+        sent, is_other, judged = text.partition("=")
+        both = (_numbered(sent, number), _numbered(judged if is_other else sent, number))
+        return _Step(*both, client)
+
+    numbers = range(1, clients + 1)
+    for text in burst.before:
+        yield from dict.fromkeys(step(text, number) for number in numbers)
+    yield step(burst.first or burst.command, 1, 1)
+    yield from (step(burst.command, number, number) for number in numbers[1:])
+    if burst.after:
+        yield step(burst.after, 0)
+
+
+def _numbered(text: str, number: int) -> Words:
+    names = {"N": str(number), "KEY:N": f"KEY:{number}"}
+    return tuple(names.get(word, word).encode() for word in text.split())
+
+
+class _Sender:
+    """The sender of one burst."""
+
+    def __init__(self, server: Private | Shared, talks: Sequence[Talk], burst: Burst) -> None:
+        self._server = server
+        self._talks = talks
+        self._burst = burst
+        self._steps = [*_steps(burst, len(talks))]
+        self._batch = BATCH if server.dialect.pipelines else 1
+        self._prefix = server.prefix if isinstance(server, Shared) else b""
+        self._is_explained = functools.cache(self._has_order)
+
+    def is_testable(self) -> bool:
+        """Return whether the commands work when they do not overlap.
+
+        If they do not, the server lacks one of them, or has a bug that is no race.
+        """
+        dialect = self._server.dialect
+        if not all(dialect.takes(step.words) for step in self._steps):
+            return False
+        with self._keys(1) as (key,):
+            for step in self._steps:
+                if isinstance(self._server.ask(*_for_key(step.words, key)), Refusal):
+                    leave_out(self._burst.name)
+                    return False
+        if all(map(self._is_explained, self._play(at_once=False))):
+            return True
+        leave_out(self._burst.name)
+        return False
+
+    def judge(self, scale: float, repeats: int) -> int:
+        """Return the number of keys, or raise Violation if no order explains those of one."""
+        outcomes = collections.Counter[Outcome]()
+        for _ in range(repeats):
+            end_s = time.monotonic() + MOST_S * scale
+            for _ in range(max(int(KEYS * scale) // self._batch, 1)):
+                outcomes.update(self._play(at_once=True))
+                if time.monotonic() > end_s:
+                    break
+            wrong = [outcome for outcome in outcomes if not self._is_explained(outcome)]
+            if wrong:
+                raise self._violation(wrong, outcomes)
+        return outcomes.total()
+
+    @contextlib.contextmanager
+    def _keys(self, count: int) -> Iterator[list[bytes]]:
+        """Provide keys that do not exist, and delete them afterwards."""
+        server = self._server
+        # A proxy that shards by the part in braces keeps a key and its sources together.
+        keys = [b"%b{%d}" % (self._prefix, number) for number in range(count)]
+        names = {word for step in self._steps for word in step.words if word.startswith(b"KEY")}
+        written = [word for key in keys for word in _for_key(tuple(names), key)]
+
+        def delete() -> None:
+            if isinstance(server, Shared):
+                server.delete([written])
+            else:
+                for words in server.dialect.deletions(written):
+                    server.ask(*words)
+
+        if isinstance(server, Shared):
+            server.admit(count * KEY_BYTES, b"writes")
+        with cleaning(delete):
+            yield keys
+
+    def _play(self, *, at_once: bool) -> list[Outcome]:
+        """Send all steps for a batch of new keys, and return the outcome of each key."""
+        columns: list[list[Reply]] = []
+        pending: list[tuple[Talk, bytes]] = []
+        with self._keys(self._batch) as keys:
+            for step in self._steps:
+                request = b"".join([encode(_for_key(step.words, key)) for key in keys])
+                pending.append((self._talks[(step.client or 1) - 1], request))
+                if at_once and step.client and step.client < len(self._talks):
+                    continue
+                for talk, request in pending:
+                    talk.send(request)
+                columns += [[talk.read() for _ in keys] for talk, _ in pending]
+                pending.clear()
+        return [tuple(map(_hashable, replies)) for replies in zip(*columns, strict=True)]
+
+    def _has_order(self, outcome: Outcome) -> bool:
+        """Return whether some order of the clients' commands explains the replies for one key."""
+        if any(isinstance(reply, Refusal) for reply in outcome):
+            return True  # a limit of the server may have caused the error
+        recorded = lin.History()
+        opened = []
+        for step, reply in zip(self._steps, outcome, strict=True):
+            if step.judged_as:
+                name = step.judged_as[0].decode()
+                opened.append((recorded.invoke(step.client, name, step.judged_as), reply))
+            if step.client in (None, len(self._talks)):
+                while opened:
+                    recorded.ok(*opened.pop())
+        return not history.explain(recorded)[0]
+
+    def _violation(self, wrong: list[Outcome], outcomes: collections.Counter[Outcome]) -> Violation:
+        example = max(wrong, key=outcomes.__getitem__)
+        symptom = "replies that no order explains"
+        winners = sorted({self._winners(outcome) for outcome in wrong})
+        if self._burst.has_winner and 1 not in winners:
+            symptom = f"{' to '.join(map(str, dict.fromkeys((winners[0], winners[-1]))))} winners"
+        count = sum(map(outcomes.__getitem__, wrong))
+        frequency = f"{symptom} in {count:,} of {outcomes.total():,} keys"
+        story: list[Exchange | str] = []
+        model = Keys()
+        serial = []
+        for step, reply in zip(self._steps, example, strict=True):
+            if step.client == 1:
+                story.append(f"{len(self._talks)} clients at once:")
+            story.append(Exchange(_for_key(step.words, b"k"), reply, step.client))
+            right = answer(model, step.judged_as) if step.judged_as else None
+            if step.client or serial:
+                serial.append(shown(right))
+        expected = f"the replies of some order, such as {', '.join(serial)}"
+        key = _key_of(self._burst)
+        facts = Facts(expected, story, self._burst.name)
+        return rules.ATOMIC.broken(Violation(f"{key}: {frequency}", key=key, facts=facts))
+
+    def _winners(self, outcome: Outcome) -> int:
+        replies = zip(self._steps, outcome, strict=True)
+        return sum(bool(reply) for step, reply in replies if step.client)
+
+
+def _for_key(words: Words, key: bytes) -> Words:
+    return tuple([key + word[3:] if word.startswith(b"KEY") else word for word in words])
+
+
+def _hashable(reply: Reply) -> Reply:
+    """Return a reply that can be counted. No command of a burst has an array as its reply."""
+    return shown(reply).encode() if isinstance(reply, list) else reply
