@@ -48,24 +48,26 @@ def read(data: bytes, known: Collection[str], largest: float = 100.0) -> tuple[s
 
 
 @contextlib.contextmanager
-def separately() -> Iterator[None]:
+def separately(part: str = "") -> Iterator[None]:
     """Judge a block by itself: a Violation becomes a crash of its own, and the scenario goes on.
 
     Use it for each assertion that the rest of the scenario does not depend on, so that an open bug
     hides no other. Any other exception, and the death of a server, still end the scenario.
+    Only a block with the name of a `part` may also lose its server, and the next must restart it.
     """
     try:
         yield
     except Violation as violation:
-        key = _key_of(violation)
-        if _judging.failed is None or not violation.is_separable or key == _judging.wanted:
+        key = _start_of(part) + violation.oracle.strip().encode(errors="backslashreplace")
+        is_separable = violation.is_separable or bool(part)
+        if _judging.failed is None or not is_separable or key == _judging.wanted:
             raise
         _judging.failed.setdefault(key, violation)
 
 
-def is_wanted(key: str) -> bool:
-    """Return whether the input asks only for the failure with this key. Others need no test."""
-    return _judging.wanted == key.encode()
+def is_wanted(part: str) -> bool:
+    """Return whether the input asks only for a failure of this part. Other parts need not run."""
+    return _judging.wanted.startswith(_start_of(part))
 
 
 @contextlib.contextmanager
@@ -103,5 +105,5 @@ def selecting(check: Callable[[bytes, object], object]) -> Callable[[bytes, obje
     return run
 
 
-def _key_of(violation: Violation) -> bytes:
-    return violation.oracle.strip().encode(errors="backslashreplace")
+def _start_of(part: str) -> bytes:
+    return f"[{part}] ".encode() if part else b""

@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.kv.inputs.dialog import quoted
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
-LONGEST_WORD: Final = 80
+LONGEST_WORD: Final = 200
+_BEGINNING: Final = 12
 Words = tuple[bytes, ...]
 
 
@@ -87,7 +88,9 @@ def shown(reply: Reply | Missing) -> str:
 
 
 def _string(data: bytes) -> str:
-    text = quoted(data[:LONGEST_WORD]).decode()
+    """Return a string in quotes, or only its beginning and its size if it is long."""
+    is_long = len(data) > LONGEST_WORD
+    text = quoted(data[:_BEGINNING] if is_long else data).decode()
     if not text.startswith('"'):
         text = f'"{text}"'
-    return f"{text}… ({len(data):,} bytes)" if data[LONGEST_WORD:] else text
+    return f"{text}… ({len(data):,} bytes)" if is_long else text

@@ -6,7 +6,7 @@ import contextlib
 import functools
 import re
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.kit import conversations
@@ -63,7 +63,7 @@ def explain(failed: FailedCase) -> Explanation:
         if facts.command:
             needs = [facts.command]
         elif failed.check in ("agree", "machine"):
-            needs = _needs(story)
+            needs = _needs(story, facts.expected)
     summary = _CHECK_NAME.sub("", failed.violation.summary) if failed.violation else ""
     return conversation.explanation(summary, needs)
 
@@ -86,10 +86,20 @@ def _reduced(failed: FailedCase, attempt: Attempt) -> tuple[Story, BaseException
 
     notes.record_with(lambda _: None)  # the checks record their attempts only in a replay
     try:
-        found = conversations.shortest(failed, "", attempt.steps(), play, variants)
+        for steps in dict.fromkeys((_on_last_keys(attempt.steps()), tuple(attempt.steps()))):
+            if found := conversations.shortest(failed, "", steps, play, variants):
+                return outcomes[found[0]]
     finally:
         notes.record_with(None)
-    return outcomes[found[0]] if found else whole
+    return whole
+
+
+def _on_last_keys(steps: Sequence[Hashable]) -> tuple[Hashable, ...]:
+    """Return the steps without the commands that share no key with the last, which saves plays."""
+    if not steps or not isinstance(steps[-1], Send):
+        return tuple(steps)
+    keys = {*steps[-1].words[1:]} & {*NAMES, *steps[-1].words[1:2]}
+    return tuple(step for step in steps if not isinstance(step, Send) or keys & {*step.words[1:3]})
 
 
 def _play_agree(failed: FailedCase, steps: Sequence[dialog.Step]) -> None:
@@ -158,23 +168,23 @@ _PLAYERS: Final[Mapping[str, tuple[Callable[..., None], Callable[..., Any]]]] = 
 """For each check, the function that runs some steps, and the one that simplifies them."""
 
 
-def _needs(story: Story) -> list[str]:
+def _needs(story: Story, expected: str) -> list[str]:
     """Return all that a reduced story has, beyond setting a key and inspecting it."""
     sent = [item.command for item in story if isinstance(item, Exchange)]
     commands = [words for words in sent if isinstance(words, tuple)]
-    if _mixes_types(commands):
+    if expected.startswith("(error) WRONGTYPE") or _mixes_types(commands):
         return ["a key of another type"]
-    needs = []
+    needs: list[str] = []
     for index, words in enumerate(commands):
         command = command_of(words, supported_commands.current().commands)
         if command is None or (command.name == "SET" and len(words) == 3):
             continue
         if needs and index == len(commands) - 1 and command.name in _INSPECTING:
             continue
+        needs.append(_FAMILIES.get(command.name, command.name))
         options = supported_commands.current().options(command)
-        has_option = any(word.upper() in options for word in words[2:])
-        name = _FAMILIES.get(command.name, command.name)
-        needs.append(f"{name} with an option" if has_option else name)
+        if any(word.upper() in options for word in words[2:]):
+            needs.append("an option")
     return needs or ["SET"]
 
 

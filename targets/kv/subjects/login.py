@@ -39,13 +39,18 @@ def must_accept(
 
     Raise Closed instead if the server has too many connections.
     """
-    if isinstance(reply, Refusal) and _TOO_MANY.search(reply):
+    if isinstance(reply, Refusal) and is_too_many(reply):
         raise Closed(reply.decode("utf-8", "replace"))
     if isinstance(reply, Refusal):
         raise FarmError(
             f"{_named(entry)} rejects {what}: {reply.decode('utf-8', 'replace').rstrip('.')}; "
             f"check {settings} in [{TABLE}.NAME]"
         )
+
+
+def is_too_many(reply: bytes) -> bool:
+    """Return whether a reply states that the server has reached its limit of connections."""
+    return _TOO_MANY.search(reply.partition(b"\r\n")[0]) is not None
 
 
 def other_protocol(entry: ServerSettings, error: Malformed) -> FarmError:

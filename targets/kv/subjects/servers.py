@@ -17,6 +17,7 @@ from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
 from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
@@ -281,8 +282,8 @@ class Pair:
         """Pair the servers, and make them the source of this process's command repertoire.
 
         `networked` is the subject's TCP form, which may be `subject` itself, or None if it has
-        none. `configured` creates a reference server with the given settings. A subject with a `name`
-        is a real server, whose findings are shown as commands.
+        none. `configured` creates a reference server with the given settings. A subject with a
+        `name` is a real server, whose findings are shown as commands.
         """
         self.name = name
         self.subject = subject

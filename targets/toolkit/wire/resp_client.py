@@ -233,6 +233,14 @@ class Talk(Replies):
         except OSError as error:
             raise Closed(str(error)) from None
 
+    def fileno(self) -> int:
+        """Return the descriptor of the socket, for a selector."""
+        return self._socket.fileno()
+
+    def receive(self) -> bytes:
+        """Return the bytes that have arrived, without parsing them. Raise OSError."""
+        return self._socket.recv(_READ_BYTES)
+
     def detach(self) -> socket.socket:
         """Return the socket to a caller that reads and closes it from now on."""
         self._closing.detach()

@@ -148,7 +148,7 @@ def _compare(
     how = "sent over TCP" if subject is pair.networked else "sent in-process"
     note(how, lambda: dialog.write(sent()))
     match = Match(steps, pair, subject, short, prefix, passed_over(data))
-    attempts.record(Attempt(sent, match.story))
+    attempts.record(Attempt(lambda: sent()[: match.end], match.story))
     try:
         _confirm(data, match)
     except ServerFailure as failure:

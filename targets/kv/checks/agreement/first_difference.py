@@ -117,7 +117,7 @@ class Match:
     """The `expected` and `actual` replies of the last difference, where it has them."""
     compared: tuple[Reply | Missing, Reply] | None = None
     """The subject's and the oracle's reply to the last command of the `story`, if they differ."""
-    _end: int | None = None
+    end: int | None = None
     """The number of steps up to the last difference, or None if it needs them all."""
     _query: Words = ()
     """The command that has revealed the last difference, if that is in the stored data."""
@@ -145,7 +145,7 @@ class Match:
     def story(self) -> list[Exchange | str]:
         """Return the steps up to the last difference, with the subject's replies."""
         responses = self._responses[1] if self._responses else []
-        story = exchanges_of(self.steps[: self._end], responses)
+        story = exchanges_of(self.steps[: self.end], responses)
         if self._query and self.compared:
             story.append(Exchange(self._query, self.compared[0]))
         return story
@@ -162,7 +162,7 @@ class Match:
                     try:
                         talk.ask(*dialog.at(sent.step.words, dialog.now()))
                     except Hung:
-                        self._end = end
+                        self.end = end
                         return sent.command.name
         return ""
 
@@ -177,7 +177,7 @@ class Match:
     def _judged(self, *, last: bool) -> Found | None:
         """Compare the replies of the last run, and then the data that it has left."""
         self.replies, self.found, self.is_named = {}, SAME, True
-        self.compared, self._end, self._query = None, None, ()
+        self.compared, self.end, self._query = None, None, ()
         self._passed.clear()
         theirs, mine = self._responses
         queues: dict[int, list[SendableStep]] = {}
@@ -217,7 +217,7 @@ class Match:
         """Keep the differing replies of a step, or those that show the keys that it wrote."""
         right, response = (replies[index] for replies in self._responses)
         self.replies = replies_of(response, right, of_keys=of_keys)
-        self._end = index + 1
+        self.end = index + 1
         look = self._differing_look(response, right) if of_keys else None
         if look is None:
             self.compared = reply_of(response), right.reply
@@ -342,7 +342,7 @@ class Match:
                 self._play(self.steps[:end])
                 again, words = self.subject.examine()
                 if again:
-                    self._end = end
+                    self.end = end
                     line = dialog.line(sent.step).decode("latin-1")
                     return (
                         f"agree: {sent.command.name}: the server {again}",

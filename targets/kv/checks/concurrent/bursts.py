@@ -59,10 +59,10 @@ def check(data: bytes, pair: Pair) -> str:
     server = pair.networked
     if not isinstance(server, Private | Shared):
         return "left out: this release has no TCP server"
-    wanted = [burst for burst in BURSTS if scenario.is_wanted(_key_of(burst))]
+    wanted = [burst for burst in BURSTS if scenario.is_wanted(burst.name)]
     counts = {}
     for burst in wanted or BURSTS:
-        with scenario.separately(), watching(server, step=f"bursts: {burst.name}"):
+        with scenario.separately(burst.name), watching(server, step=f"bursts: {burst.name}"):
             server.clear()
             with contextlib.ExitStack() as stack:
                 talks = server.connect_up_to(CLIENTS)
@@ -74,10 +74,6 @@ def check(data: bytes, pair: Pair) -> str:
                 if sender.is_testable():
                     counts[burst.name] = sender.judge(scale, REPEATS if wanted else 1)
     return f"{len(counts)} commands are atomic on {sum(counts.values()):,} keys"
-
-
-def _key_of(burst: Burst) -> str:
-    return f"bursts: {burst.name} is not atomic"
 
 
 def _steps(burst: Burst, clients: int) -> Iterator[_Step]:
@@ -206,7 +202,7 @@ class _Sender:
         frequency = f"{symptom} in {count:,} of {outcomes.total():,} keys"
         story: list[Exchange | str] = []
         model = Keys()
-        serial = []
+        serial: list[str] = []
         for step, reply in zip(self._steps, example, strict=True):
             if step.client == 1:
                 story.append(f"{len(self._talks)} clients at once:")
@@ -215,7 +211,7 @@ class _Sender:
             if step.client or serial:
                 serial.append(shown(right))
         expected = f"the replies of some order, such as {', '.join(serial)}"
-        key = _key_of(self._burst)
+        key = f"bursts: {self._burst.name} is not atomic"
         facts = Facts(expected, story, self._burst.name)
         return rules.ATOMIC.broken(Violation(f"{key}: {frequency}", key=key, facts=facts))
 

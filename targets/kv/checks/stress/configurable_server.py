@@ -1,4 +1,4 @@
-"""The scenarios that need a configurable server: compression, tenants and the memory limit."""
+"""The scenarios that need a configurable server: compression and tenants."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ import random
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.kv.checks.stress.load import Exchange, flood
+from fuzzfarm.targets.kv.checks.stress.load import Batch, flood
 from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.subjects.servers import Private
+from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, encode
 
@@ -20,8 +21,6 @@ VALUES: Final = 10_000
 TENANTS: Final = 10
 WRITES: Final = 1000
 SECRET: Final = "a secret"
-LIMIT_MB: Final = 10
-VALUE_BYTES: Final = 10_000
 LIBRARIES: Final = {"gzip": "zlib", "zstd": "zstandard", "brotli": "brotli"}
 
 
@@ -35,7 +34,8 @@ def compression(start: Configured, scale: float) -> str:
             items.append(f"{way} left out: {install_advice.for_farm([library])}")
             continue
         server = start({"memory": "0", "compression": way, "compress_from_bytes": 64})
-        items.append(round_trip(server, way, scale))
+        with scenario.separately():
+            items.append(round_trip(server, way, scale))
         server.stop()
     return ", ".join(items)
 
@@ -57,9 +57,9 @@ def tenants(start: Configured, scale: float) -> str:
     hosts = [b"shop.example-%d" % number for number in range(TENANTS)]
     writes = max(10, int(WRITES * scale))
     own = {host: [(b"t%d" % n, b"%d of %b" % (n, host)) for n in range(writes)] for host in hosts}
-    for play, what in ((written, "tenants"), (read, "tenants, read back")):
-        exchanges = [_entered(host, play(pairs)) for host, pairs in own.items()]
-        flood(server, exchanges, what)
+    with scenario.separately():
+        for play, what in ((written, "tenants"), (read, "tenants, read back")):
+            flood(server, [_entered(host, play(pairs)) for host, pairs in own.items()], what)
     stranger = server.connect()
     for host, other in itertools.pairwise(hosts):
         password = password_of(SECRET, other)
@@ -75,43 +75,6 @@ def tenants(start: Configured, scale: float) -> str:
     return f"{TENANTS} tenants, {writes:,} keys each, all isolated"
 
 
-def memory(server: Private, scale: float) -> str:
-    """Fill a 10 MB server until it rejects writes, and check that the stored data is intact."""
-    talk = server.connect()
-    kept: list[int] = []
-    refused = 0
-    value = random.Random(1).randbytes(VALUE_BYTES)
-    many = int(3 * LIMIT_MB * (1 << 20) * min(scale, 1.0) / VALUE_BYTES) + 2000
-    for number in range(many):
-        reply = talk.ask(b"SET", b"m%d" % number, value + b"%d" % number)
-        if isinstance(reply, Refusal):
-            if reply.kind != "OOM":
-                raise Violation(
-                    "stress: memory: a write fails with an error other than OOM",
-                    reply.decode(),
-                    key="stress: memory: another error than OOM",
-                )
-            refused += 1
-        else:  # a write may fit after a rejected one, because client buffers count as memory too
-            kept.append(number)
-    if not refused:
-        raise Violation(
-            "stress: memory: the server exceeds its memory limit",
-            f"it stored {len(kept):,} values of {VALUE_BYTES:,} bytes in {LIMIT_MB} MB",
-            key="stress: memory: the limit is not kept",
-        )
-    if not isinstance(talk.ask(b"SET", b"m0", value * 2), Refusal):
-        raise Violation(
-            "stress: memory: a full server lets an existing value grow",
-            key="stress: memory: a value grows where there is no room",
-        )
-    for number in kept:
-        if talk.ask(b"GET", b"m%d" % number) != value + b"%d" % number:
-            raise Violation("stress: memory: old data is lost or changed", f"key {number}")
-    talk.close()
-    return f"{len(kept):,} values stored, {refused:,} rejected"
-
-
 def _values(count: int) -> Iterator[bytes]:
     """Yield compressible values of varying length. Every tenth value is random bytes instead."""
     rng = random.Random(1)
@@ -121,14 +84,14 @@ def _values(count: int) -> Iterator[bytes]:
         yield rng.randbytes(size) if number % 10 == 0 else b" ".join(rng.choices(words, k=size))
 
 
-def written(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+def written(pairs: list[tuple[bytes, bytes]]) -> Iterator[Batch]:
     """Yield the batches that store these keys and values."""
     for first in range(0, len(pairs), 50):
         some = pairs[first : first + 50]
         yield b"".join([encode((b"SET", *pair)) for pair in some]), b"+OK\r\n" * len(some), 1
 
 
-def read(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+def read(pairs: list[tuple[bytes, bytes]]) -> Iterator[Batch]:
     """Yield the batches that read these keys and expect these values."""
     for first in range(0, len(pairs), 50):
         some = pairs[first : first + 50]
@@ -136,7 +99,7 @@ def read(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
         yield b"".join([encode((b"GET", key)) for key, _ in some]), replies, len(some)
 
 
-def _entered(host: bytes, exchanges: Iterator[Exchange]) -> Iterator[Exchange]:
+def _entered(host: bytes, exchanges: Iterator[Batch]) -> Iterator[Batch]:
     yield encode((b"AUTH", host, password_of(SECRET, host))), b"+OK\r\n", 1
     yield from exchanges
 

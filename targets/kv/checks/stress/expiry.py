@@ -6,10 +6,11 @@ import contextlib
 import time
 from typing import Final
 
+from fuzzfarm.targets.kv.checks.exchanges import Exchange, Facts, Missing, Story, shown
 from fuzzfarm.targets.kv.checks.stress.storm import KEY_BYTES, TOGETHER
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
-from fuzzfarm.targets.toolkit import machine_load
+from fuzzfarm.targets.toolkit import machine_load, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.resp_client import Talk, encode
@@ -65,25 +66,44 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
         talk.send(b"".join(encode((b"EXISTS", key)) for key in left))
         there = [bool(talk.read()) for _ in left]
         now_s = time.monotonic()
+        waiting = []
         for key, is_there in zip(left, there, strict=True):
             life_ms = lives[key]
             # The key was set between `before_s` and `set_s`, and expired after the last poll.
-            if is_there and deadline.is_over(sent_s - set_s - life_ms / 1000):
-                raise Violation(
-                    "stress: ends: a key expires too late",
-                    f"it still exists over {LATE_MS} ms after its lifetime of {life_ms} ms",
-                    key="stress: ends: a key outlives its end",
-                )
-            if not is_there:
+            with scenario.separately():
+                if is_there and deadline.is_over(sent_s - set_s - life_ms / 1000):
+                    raise _too_late(key, life_ms, (sent_s - set_s) * 1000)
+                if is_there:
+                    waiting.append(key)
+                    continue
                 early_ms = life_ms - (now_s - before_s) * 1000
                 errors.append(max(early_ms, (looked_s - set_s) * 1000 - life_ms, 0.0))
                 if early_ms > EARLY_MS:
-                    raise Violation(
-                        "stress: ends: a key expires too early",
-                        f"it is gone {early_ms:.0f} ms before its lifetime of {life_ms} ms is over",
-                        key="stress: ends: a key is gone before its end",
-                    )
-        left = [key for key, is_there in zip(left, there, strict=True) if is_there]
+                    raise _too_early(key, life_ms, early_ms)
+        left = waiting
         looked_s = sent_s
     deadline.require_measured()
-    return max(errors)
+    return max(errors, default=0.0)
+
+
+def _too_late(key: bytes, life_ms: int, after_ms: float) -> Violation:
+    return Violation(
+        "stress: ends: a key expires too late",
+        f"it still exists over {LATE_MS} ms after its lifetime of {life_ms} ms",
+        key="stress: ends: a key outlives its end",
+        facts=Facts(shown(0), _story(key, life_ms, after_ms, 1)),
+    )
+
+
+def _too_early(key: bytes, life_ms: int, early_ms: float) -> Violation:
+    return Violation(
+        "stress: ends: a key expires too early",
+        f"it is gone {early_ms:.0f} ms before its lifetime of {life_ms} ms is over",
+        key="stress: ends: a key is gone before its end",
+        facts=Facts(shown(1), _story(key, life_ms, life_ms - early_ms, 0)),
+    )
+
+
+def _story(key: bytes, life_ms: int, after_ms: float, exists: int) -> Story:
+    write = Exchange((b"SET", key, b"x", b"PX", b"%d" % life_ms), Missing.UNREAD)
+    return [write, f"{after_ms:.0f} ms later", Exchange((b"EXISTS", key), exists)]

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.stress import configurable_server, python_store, users_server
+from fuzzfarm.targets.kv.checks.stress import (
+    configurable_server,
+    memory,
+    python_store,
+    users_server,
+)
 from fuzzfarm.targets.kv.checks.stress.expiry import ends
 from fuzzfarm.targets.kv.checks.stress.storm import storm
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
 from fuzzfarm.targets.kv.subjects.python_client import UNAVAILABLE, OutcomeUnknown, Own
-from fuzzfarm.targets.kv.subjects.servers import Pair, Private
+from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watching
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.kv.subjects.started_server import Started
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
@@ -36,7 +41,7 @@ def check(data: bytes, pair: Pair | Own) -> str:
             cause = one_line(error.__cause__ or error)
             raise MissingError(f"{UNAVAILABLE}, or lower --scale ({cause})") from None
     server = pair.networked
-    if isinstance(server, Started) and name in ("compression", "tenants"):
+    if isinstance(server, Started) and users_server.is_configured(name, server.entry):
         return users_server.run(name, server.entry, scale)
     if not isinstance(server, Private | Shared) or server.reporter is None:
         return _run(name, pair, scale)
@@ -53,11 +58,14 @@ def _run(name: str, pair: Pair, scale: float) -> str:
         return _on_any(name, pair, scale)
     if name == "memory":
         server = _limited(pair)
+        if server is None and isinstance(pair.networked, Started):
+            return users_server.run(name, pair.networked.entry, scale)
         if server is None:
             return NOT_HERE
-        text = configurable_server.memory(server, scale)
-        server.stop()
-        return text
+        try:
+            return memory.memory(server)
+        finally:
+            server.stop()  # the next scenario needs a server without a limit
     if pair.configured is None:
         return NOT_HERE
     guard = (
@@ -87,7 +95,8 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
     if not isinstance(server, Private):
         return "left out: this release has no TCP server"
     server.clear()
-    text = f"{play(server, scale)}; {_memory_of(server)}"
+    with watching(server, step=f"stress: {name}"):
+        text = f"{play(server, scale)}; {_memory_of(server)}"
     server.stop()  # its replacement starts empty, also if the server cannot be flushed
     return text
 
@@ -104,12 +113,12 @@ def _missing(name: str, dialect: Dialect) -> str:
 def _limited(pair: Pair) -> Private | None:
     """Return a server limited to 10 MB without eviction, or None if it cannot be configured."""
     if pair.configured is not None:
-        return pair.configured({"memory": f"{configurable_server.LIMIT_MB}MB"})
+        return pair.configured({"memory": f"{memory.LIMIT_MIB}MB"})
     server = pair.networked
     if not isinstance(server, Private):
         return None
     server.stop()  # a fresh server uses little memory for anything but data
-    limit = b"%d" % (configurable_server.LIMIT_MB << 20)
+    limit = b"%d" % (memory.LIMIT_MIB << 20)
     for setting in ((b"maxmemory-policy", b"noeviction"), (b"maxmemory", limit)):
         if isinstance(server.ask(b"CONFIG", b"SET", *setting), Refusal):
             return None

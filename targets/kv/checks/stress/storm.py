@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.stress.load import Exchange, flood
+from fuzzfarm.targets.kv.checks.stress.load import Batch, flood
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.support.errors import ServerGoneError
@@ -57,7 +57,7 @@ def storm(server: NumberedConnections, scale: float) -> str:
 def _play(server: NumberedConnections, blocks: list[Block], goes_on: Callable[[int], bool]) -> str:
     """Write and read all blocks. A client stops when `goes_on` rejects its next block's index."""
 
-    def client(name: bytes, exchanges: list[Exchange]) -> Iterator[Exchange]:
+    def client(name: bytes, exchanges: list[Batch]) -> Iterator[Batch]:
         for index, (request, expected, count) in enumerate(exchanges):
             if not goes_on(index):
                 return
@@ -89,13 +89,13 @@ def _pairs(prefix: bytes, first: int, end: int) -> list[tuple[bytes, bytes]]:
     ]
 
 
-def _writes(pairs: list[tuple[bytes, bytes]]) -> Exchange:
+def _writes(pairs: list[tuple[bytes, bytes]]) -> Batch:
     key, value = pairs[0]
     request = b"".join([encode((b"SET", *pair)) for pair in pairs]) + encode((b"GET", key))
     return request, b"+OK\r\n" * len(pairs) + _bulk(value), len(pairs) + 1
 
 
-def _reads(pairs: list[tuple[bytes, bytes]]) -> Exchange:
+def _reads(pairs: list[tuple[bytes, bytes]]) -> Batch:
     request = b"".join([encode((b"GET", key)) for key, _ in pairs])
     return request, b"".join([_bulk(value) for _, value in pairs]), len(pairs)
 
