@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import builtins
+import contextlib
 import dis
 import inspect
+import os
 import pkgutil
 import sys
 import tracemalloc
@@ -192,11 +194,26 @@ class Code:
             "writes an adapter"
         )
 
+    def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
+        """Return the context of a call that has a time limit. In Python, an overrun is a hang."""
+        del seconds
+        return contextlib.nullcontext()
+
     def expect_stream(self, chunks: Sequence[bytes]) -> None:
         """Announce that a new object is about to get these chunks. Python code needs no notice."""
 
     def release(self, parser: object) -> None:
         """Free an object that has no life cycle. In Python, that happens by itself."""
+
+    @property
+    def process_id(self) -> int:
+        """The process in which the code runs."""
+        return os.getpid()
+
+    @property
+    def has_threads(self) -> bool:
+        """Whether several threads can call the code. A program's glue may not allow that."""
+        return True
 
     def end_samples(self) -> None:
         """Raise FarmError if the samples have shown that the code cannot be called at all."""

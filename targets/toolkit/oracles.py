@@ -17,6 +17,10 @@ class Hang(BaseException):
     """The exception that the watchdog raises when an execution exceeds its time limit."""
 
 
+class Overrun(Exception):
+    """A program has not kept the time limit that a check has given it."""
+
+
 class Violation(AssertionError):
     """The exception that a check raises when a property of its subject does not hold.
 
@@ -68,6 +72,7 @@ class Violation(AssertionError):
         self.oracle = oracle if key is None else key
         self.summary = oracle
         self.detail = detail
+        self.expected = "" if expected is _ABSENT else shown(expected)
         self.owed = owed
         self.facts = facts
         if self.oracle != oracle:
