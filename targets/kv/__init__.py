@@ -140,6 +140,7 @@ TARGET = Target(
             summary="the replies to concurrent clients are linearizable",
             subjects=(*RESP_SERVERS, CODE),
             timeout_s=20.0,
+            fails_by_chance=True,
             for_code=Property(
                 strategy=f"{ME}.checks.concurrent.in_process:strategy",
                 check=f"{ME}.checks.concurrent.in_process:check",
@@ -152,6 +153,7 @@ TARGET = Target(
             scenarios=("writes",),
             summary="each conditional write is atomic when clients send it for many keys at once",
             subjects=RESP_SERVERS,
+            fails_by_chance=True,
         ),
         "wire": Wire(
             graph=f"{ME}.checks.wire.graph:build",

@@ -299,6 +299,8 @@ class Check:
     """
     roots: tuple[str, ...] = ()
     """The folders that a path made from the input must not leave, relative to the project."""
+    fails_by_chance: bool = False
+    """Whether its failures are races, which the gate therefore seeks several times on the base."""
     for_code: Check | None = None
     """The check that takes this one's place on the user's code, if that needs other inputs."""
 

@@ -30,6 +30,7 @@ from fuzzfarm.harness.revisions.gate import time_limit, widening
 from fuzzfarm.harness.revisions.gate.time_limit import CutShortError
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
+from fuzzfarm.harness.runs.confirmation.reproduction import SURE
 from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
@@ -255,6 +256,8 @@ class _Base:
         crashes = [dataclasses.replace(crash, example=it) for it in examples]
         # The inputs of an unnamed crash may be different bugs, so the base must have them all.
         needs_all = is_unnamed(crash.example.failure)
+        if selected.check.fails_by_chance and not needs_all:
+            crashes *= SURE  # an old race must not look new because the base was lucky once
         found = attempts(builder.home, crashes, selected, question.environment, deterministic=True)
         without = OnBase.LACKS
         with contextlib.closing(found):

@@ -7,9 +7,9 @@ import functools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.functions.own.histories import WORDS
 from fuzzfarm.targets.functions.own import playing
 from fuzzfarm.targets.functions.own.guests import Guest
+from fuzzfarm.targets.functions.own.histories import WORDS
 from fuzzfarm.targets.functions.subjects.code import OwnRuntime
 from fuzzfarm.targets.kit import reduction, writing
 from fuzzfarm.targets.kit.call_writer import CallWriter

@@ -32,7 +32,9 @@ _OF_ONE_NAME: Final = ("remove", "disable", "enable", "module_hash", "status", "
 
 def _is_statement(sql: Any) -> bool:
     """Return whether a text can neither run forever nor make up the canary."""
-    return isinstance(sql, str) and sql.isascii() and not re.search(f"(?i)recurs|{rows.CANARY}", sql)
+    return (
+        isinstance(sql, str) and sql.isascii() and not re.search(f"(?i)recurs|{rows.CANARY}", sql)
+    )
 
 
 _is_name: Final = NAMES.__contains__

@@ -127,7 +127,9 @@ class _Player:
         module = self._subject.module(new.guest)
         is_accepted = not isinstance(self._in_time(new, operation, name, module, *more), Failure)
         # One path may be allowed only one function.
-        is_rival = new.trigger and any(new.trigger == old.trigger for old in self._functions.values())
+        is_rival = new.trigger and any(
+            new.trigger == old.trigger for old in self._functions.values()
+        )
         if name in self._functions and self._subject.has_unique_names:
             require(not is_accepted, rules.REGISTRY, "a name that is taken is deployed", FAILS)
         elif new.statuses == (200,) and not is_rival:
@@ -279,7 +281,9 @@ class _Player:
         for function in bound.values():
             function.records = None
         words = f"one run of {' or '.join(due)}, and no other" if due else "no run"
-        condition = f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        condition = (
+            f"set(result) <= {{*{due}}} and len(set(result)) == len(result) >= {bool(due):d}"
+        )
         owed = Holds(condition, may_reject=not due, wording=words)
         # Which of several functions with one trigger run depends on its kind.
         summary = f"an event of the kind {trigger[0]} runs"

@@ -55,7 +55,9 @@ class Tables:
         self._is_untouched &= is_plain
         if user == SERVICE:
             return
-        owed = Holds(f"{CANARY!r} not in str(result)", may_reject=True, wording=f"no row of {CANARY}")
+        owed = Holds(
+            f"{CANARY!r} not in str(result)", may_reject=True, wording=f"no row of {CANARY}"
+        )
         summary = "a query discloses another owner's row"
         require(CANARY not in str(result), rules.ROW_SECURITY, summary, owed)
         for table, before in self._canaries.items():

@@ -9,14 +9,14 @@ from typing import Any, Final
 
 import wasmtime
 
-from fuzzfarm.targets.toolkit.kinds import Described
-from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.functions.interface import PARTS, TABLE, Features, Trait
 from fuzzfarm.targets.functions.own import guests
 from fuzzfarm.targets.functions.own.guests import Guest
 from fuzzfarm.targets.kit.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.kinds import Described
+from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.wasm.subjects import conventions
 
@@ -114,7 +114,9 @@ class OwnRuntime:
 
 def unfit_checks(described: Described) -> dict[str, str]:
     """Return the checks that need a server or a program, each with the reason."""
-    unfit = dict.fromkeys(("rows", "secrets"), "for this subject, the check machine has those rules")
+    unfit = dict.fromkeys(
+        ("rows", "secrets"), "for this subject, the check machine has those rules"
+    )
     if in_record(described.settings) is None:
         unfit["concurrent"] = "only a program can be tested for concurrent"
     return unfit

@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.functions.own import explaining, guests, histories, playing
 from fuzzfarm.targets.functions.own.histories import FORMAT
-from fuzzfarm.targets.functions.subjects.code import Failure, OwnRuntime
+from fuzzfarm.targets.functions.subjects.code import OwnRuntime
 from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.histories import shorter
 from fuzzfarm.targets.toolkit import drawing, same_failure

@@ -31,13 +31,13 @@ from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply, Talk, enco
 
 SCENARIOS: Final = ("writes",)
 CLIENTS: Final = 4
-KEYS: Final = 5000
+KEYS: Final = 10_000
 """The number of keys of one burst at scale 1."""
-BATCH: Final = 500
+BATCH: Final = 200
 """The number of keys for which a client sends its commands in one pipeline."""
-MOST_S: Final = 1.0
+MOST_S: Final = 1.5
 """The seconds at scale 1 after which the burst of a slow server gets no further keys."""
-REPEATS: Final = 20
+REPEATS: Final = 8
 """The number of bursts that a replay sends before it passes. A fix or a base must not be lucky."""
 KEY_BYTES: Final = 1000
 """The memory for one key and its sources."""
@@ -73,6 +73,8 @@ def check(data: bytes, pair: Pair) -> str:
                 sender = _Sender(server, talks, burst)
                 if sender.is_testable():
                     counts[burst.name] = sender.judge(scale, REPEATS if wanted else 1)
+    if not counts:
+        return "left out: the server has none of the commands"
     return f"{len(counts)} commands are atomic on {sum(counts.values()):,} keys"
 
 
@@ -104,9 +106,18 @@ class _Sender:
         self._talks = talks
         self._burst = burst
         self._steps = [*_steps(burst, len(talks))]
-        self._batch = BATCH if server.dialect.pipelines else 1
-        self._prefix = server.prefix if isinstance(server, Shared) else b""
         self._is_explained = functools.cache(self._has_order)
+        prefix = server.prefix if isinstance(server, Shared) else b""
+        prefix += b"%d" % BURSTS.index(burst)  # a burst that has failed may have left its keys
+        size = BATCH if server.dialect.pipelines else 1
+        # A proxy that shards by the part in braces keeps a key and its sources together.
+        self._keys = [b"%b{%d}" % (prefix, number) for number in range(size)]
+        self._requests = [
+            b"".join([encode(_for_key(step.words, key)) for key in self._keys])
+            for step in self._steps
+        ]
+        names = {word for step in self._steps for word in step.words if word.startswith(b"KEY")}
+        self._written = [word for key in self._keys for word in _for_key(tuple(names), key)]
 
     def is_testable(self) -> bool:
         """Return whether the commands work when they do not overlap.
@@ -116,12 +127,10 @@ class _Sender:
         dialect = self._server.dialect
         if not all(dialect.takes(step.words) for step in self._steps):
             return False
-        with self._keys(1) as (key,):
-            for step in self._steps:
-                if isinstance(self._server.ask(*_for_key(step.words, key)), Refusal):
-                    leave_out(self._burst.name)
-                    return False
-        if all(map(self._is_explained, self._play(at_once=False))):
+        with self._fresh_keys():
+            commands = (_for_key(step.words, self._keys[0]) for step in self._steps)
+            is_rejected = any(isinstance(self._server.ask(*words), Refusal) for words in commands)
+        if not is_rejected and all(map(self._is_explained, self._play(at_once=False))):
             return True
         leave_out(self._burst.name)
         return False
@@ -131,7 +140,7 @@ class _Sender:
         outcomes = collections.Counter[Outcome]()
         for _ in range(repeats):
             end_s = time.monotonic() + MOST_S * scale
-            for _ in range(max(int(KEYS * scale) // self._batch, 1)):
+            for _ in range(max(int(KEYS * scale) // len(self._keys), 1)):
                 outcomes.update(self._play(at_once=True))
                 if time.monotonic() > end_s:
                     break
@@ -141,39 +150,30 @@ class _Sender:
         return outcomes.total()
 
     @contextlib.contextmanager
-    def _keys(self, count: int) -> Iterator[list[bytes]]:
-        """Provide keys that do not exist, and delete them afterwards."""
+    def _fresh_keys(self) -> Iterator[None]:
+        """Delete the keys after a block, which need not succeed on a server with other data."""
         server = self._server
-        # A proxy that shards by the part in braces keeps a key and its sources together.
-        keys = [b"%b{%d}" % (self._prefix, number) for number in range(count)]
-        names = {word for step in self._steps for word in step.words if word.startswith(b"KEY")}
-        written = [word for key in keys for word in _for_key(tuple(names), key)]
-
-        def delete() -> None:
-            if isinstance(server, Shared):
-                server.delete([written])
-            else:
-                for words in server.dialect.deletions(written):
-                    server.ask(*words)
-
         if isinstance(server, Shared):
-            server.admit(count * KEY_BYTES, b"writes")
-        with cleaning(delete):
-            yield keys
+            server.admit(len(self._keys) * KEY_BYTES, b"writes")
+            with cleaning(lambda: server.delete([self._written])):
+                yield
+        else:
+            yield
+            for words in server.dialect.deletions(self._written):
+                server.ask(*words)
 
     def _play(self, *, at_once: bool) -> list[Outcome]:
         """Send all steps for a batch of new keys, and return the outcome of each key."""
         columns: list[list[Reply]] = []
         pending: list[tuple[Talk, bytes]] = []
-        with self._keys(self._batch) as keys:
-            for step in self._steps:
-                request = b"".join([encode(_for_key(step.words, key)) for key in keys])
+        with self._fresh_keys():
+            for step, request in zip(self._steps, self._requests, strict=True):
                 pending.append((self._talks[(step.client or 1) - 1], request))
                 if at_once and step.client and step.client < len(self._talks):
                     continue
                 for talk, request in pending:
                     talk.send(request)
-                columns += [[talk.read() for _ in keys] for talk, _ in pending]
+                columns += [[talk.read() for _ in self._keys] for talk, _ in pending]
                 pending.clear()
         return [tuple(map(_hashable, replies)) for replies in zip(*columns, strict=True)]
 
