@@ -38,8 +38,8 @@ class NumberedConnections:
         raise NotImplementedError
 
     def connect_up_to(self, count: int) -> list[Talk]:
-        """Open as many of `count` connections as the server's limit allows, but at least one."""
-        talks = [self.connect()]
+        """Open as many of `count` connections as the server's limit allows."""
+        talks: list[Talk] = []
         while len(talks) < count and (talk := self._connect_if_served()) is not None:
             talks.append(talk)
         return talks

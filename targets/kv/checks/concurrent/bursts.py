@@ -60,22 +60,28 @@ def check(data: bytes, pair: Pair) -> str:
     if not isinstance(server, Private | Shared):
         return "left out: this release has no TCP server"
     wanted = [burst for burst in BURSTS if scenario.is_wanted(burst.name)]
-    counts = {}
-    for burst in wanted or BURSTS:
-        with scenario.separately(burst.name), watching(server, step=f"bursts: {burst.name}"):
-            server.clear()
-            with contextlib.ExitStack() as stack:
-                talks = server.connect_up_to(CLIENTS)
-                for talk in talks:
-                    stack.callback(talk.close)
-                if len(talks) == 1:
-                    return "left out: the server serves one client at a time"
+    counts = []
+    talks: list[Talk] = []
+    try:
+        for burst in wanted or BURSTS:
+            with scenario.separately(burst.name), watching(server, step=f"bursts: {burst.name}"):
+                server.clear()
+                talks = talks or server.connect_up_to(CLIENTS)
+                if len(talks) < 2:
+                    return "left out: the server does not serve several clients at once"
                 sender = _Sender(server, talks, burst)
                 if sender.is_testable():
-                    counts[burst.name] = sender.judge(scale, REPEATS if wanted else 1)
-    if not counts:
-        return "left out: the server has none of the commands"
-    return f"{len(counts)} commands are atomic on {sum(counts.values()):,} keys"
+                    counts.append(sender.judge(scale, REPEATS if wanted else 1))
+                continue
+            _close(talks)  # the failure may have left replies unread, or ended the server
+    finally:
+        _close(talks)
+    return f"{len(counts)} kinds of writes are atomic on {sum(counts):,} keys"
+
+
+def _close(talks: list[Talk]) -> None:
+    while talks:
+        talks.pop().close()
 
 
 def _steps(burst: Burst, clients: int) -> Iterator[_Step]:
@@ -171,8 +177,8 @@ class _Sender:
                 pending.append((self._talks[(step.client or 1) - 1], request))
                 if at_once and step.client and step.client < len(self._talks):
                     continue
-                for talk, request in pending:
-                    talk.send(request)
+                for talk, data in pending:
+                    talk.send(data)
                 columns += [[talk.read() for _ in self._keys] for talk, _ in pending]
                 pending.clear()
         return [tuple(map(_hashable, replies)) for replies in zip(*columns, strict=True)]

@@ -82,7 +82,8 @@ class Crowd:
         Raise Undecided if no command has a result: every order would explain that history.
         """
         if not self._clients:
-            self._clients = [*map(PolledClient, server.connect_up_to(MOST_CLIENTS))]
+            talks = server.connect_up_to(MOST_CLIENTS) or [server.connect(PATIENCE_S)]
+            self._clients = [*map(PolledClient, talks)]
         plan = plan[: len(self._clients)]
         history, answered = lin.History(), False
         left = [list(reversed(commands)) for commands in plan]
