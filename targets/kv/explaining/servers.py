@@ -147,10 +147,21 @@ def _plainer_commands(steps: Sequence[dialog.Step]) -> Iterator[list[dialog.Step
         if index < len(steps) - 1 and words[1:]:
             candidates.append((b"SET", words[1], b"1"))
         for at in range(2, len(words)):
-            candidates += [words[:at] + words[at + count :] for count in (2, 1)]
+            fewer = (words[:at] + words[at + count :] for count in (2, 1))
+            candidates += [rest for rest in fewer if len(rest) >= _fewest_words(words)]
             if words[at] not in NAMES and not words[at].isupper():
                 candidates.append((*words[:at], b"1", *words[at + 1 :]))
         yield from (replaced(steps, index, Send(candidate)) for candidate in candidates)
+
+
+def _fewest_words(words: Words) -> int:
+    """Return the length of a command without its optional arguments. A valid one must stay so."""
+    command = command_of(words, supported_commands.current().commands)
+    if command is None:
+        return len(words)
+    required = [argument for argument in command.arguments if not argument.optional]
+    sizes = (len(argument.parts) if argument.kind == "block" else 1 for argument in required)
+    return len(command.words) + sum(sizes)
 
 
 def _shorter_messages(steps: Sequence[dialogs.Message]) -> Iterator[list[dialogs.Message]]:

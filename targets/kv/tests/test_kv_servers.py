@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import html
 import json
 import pathlib
 import re
@@ -10,7 +11,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.failures import fingerprint
-from fuzzfarm.harness.tests.farm import Farm, git
+from fuzzfarm.harness.tests.farm import Farm, finish, git
 from fuzzfarm.harness.workers.servers import failure_of
 from fuzzfarm.targets.kv.checks.agreement import agree
 from fuzzfarm.targets.kv.checks.concurrent import bursts
@@ -95,9 +96,11 @@ def test_agree_and_machine_show_one_bug_alike(open_pair, attach):
     data = NOISE + b"RENAME s s\nGET s2\n"
 
     def play():
-        steps = machine(pair)()
-        for words in (b"SET b 2", b"GETSET a hello", b"GET b", b"RENAME a a"):
-            steps.do(tuple(words.split()))
+        with contextlib.ExitStack() as stack:
+            steps = machine(pair)()
+            stack.callback(steps.teardown)
+            for words in (b"SET b 2", b"GETSET a hello", b"GET b", b"RENAME a a"):
+                steps.do(tuple(words.split()))
 
     for check, key, run in (
         ("agree", "s", lambda: agree.check(data, pair)),
@@ -125,13 +128,13 @@ def test_a_death_is_shown_with_the_commands_that_it_needs(open_pair):
 
 
 def test_wire_shows_only_the_command_with_the_malformed_reply(open_pair):
-    pair = open_pair("garbles=GETSET")
-    commands = (b"SET fuzzfarm:a 1", b"GETSET fuzzfarm:a 2", b"GET fuzzfarm:a")
+    pair = open_pair("garbles=APPEND")
+    commands = (b"SET fuzzfarm:a 1", b"APPEND fuzzfarm:a 2", b"GET fuzzfarm:a")
     data = dialogs.write(dialogs.Message("send", encode(words.split())) for words in commands)
 
     lines, _ = explained("wire", pair, lambda: wire.check(data, pair), data)
 
-    assert lines[0] == "mine> GETSET fuzzfarm:a 2"
+    assert lines[0] == "mine> APPEND fuzzfarm:a 2"
     assert lines[1].startswith("(malformed)")
     assert lines[2:] == ["expected: one well-formed reply to each command"]
 
@@ -296,7 +299,10 @@ def test_every_output_shows_the_same_commands(tmp_path):
     shown = farm.triage("show", crash).stdout
     issue = (farm.project / "issue.md").read_text()
 
-    for output in (summary, shown, farm.fuzz("replay", crash).stdout, issue):
+    finish(farm.launch("build", "-o", "page.html", room="reports"), 0)
+    page = html.unescape(re.sub("<[^>]*>", " ", (farm.project / "page.html").read_text()))
+
+    for output in (summary, shown, page, farm.fuzz("replay", crash).stdout, issue):
         assert re.search(r"mine> SET (\w) 1\s+OK\s+mine> RENAME \1 \1\s+OK\s+mine> GET", output)
         assert 'expected: "1"' in output
     verbose = farm.triage("show", crash, "--verbose").stdout

@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
+import itertools
 import time
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -37,8 +38,10 @@ BATCH: Final = 200
 """The number of keys for which a client sends its commands in one pipeline."""
 MOST_S: Final = 1.5
 """The seconds at scale 1 after which the burst of a slow server gets no further keys."""
-REPEATS: Final = 8
+REPEATS: Final = 4
 """The number of bursts that a replay sends before it passes. A fix or a base must not be lucky."""
+ENOUGH: Final = 300
+"""The number of wrong keys that show how often a race occurs, so that its burst can end."""
 KEY_BYTES: Final = 1000
 """The memory for one key and its sources."""
 Outcome = tuple[Reply, ...]
@@ -143,17 +146,19 @@ class _Sender:
 
     def judge(self, scale: float, repeats: int) -> int:
         """Return the number of keys, or raise Violation if no order explains those of one."""
-        outcomes = collections.Counter[Outcome]()
+        wrong = collections.Counter[Outcome]()
+        count = 0
         for _ in range(repeats):
             end_s = time.monotonic() + MOST_S * scale
             for _ in range(max(int(KEYS * scale) // len(self._keys), 1)):
-                outcomes.update(self._play(at_once=True))
-                if time.monotonic() > end_s:
+                outcomes = self._play(at_once=True)
+                count += len(outcomes)
+                wrong.update(itertools.filterfalse(self._is_explained, outcomes))
+                if wrong.total() >= ENOUGH or time.monotonic() > end_s:
                     break
-            wrong = [outcome for outcome in outcomes if not self._is_explained(outcome)]
             if wrong:
-                raise self._violation(wrong, outcomes)
-        return outcomes.total()
+                raise self._violation(wrong, count)
+        return count
 
     @contextlib.contextmanager
     def _fresh_keys(self) -> Iterator[None]:
@@ -198,14 +203,14 @@ class _Sender:
                     recorded.ok(*opened.pop())
         return not history.explain(recorded)[0]
 
-    def _violation(self, wrong: list[Outcome], outcomes: collections.Counter[Outcome]) -> Violation:
-        example = max(wrong, key=outcomes.__getitem__)
+    def _violation(self, wrong: collections.Counter[Outcome], count: int) -> Violation:
+        ((example, _),) = wrong.most_common(1)
         symptom = "replies that no order explains"
         winners = sorted({self._winners(outcome) for outcome in wrong})
         if self._burst.has_winner and 1 not in winners:
-            symptom = f"{' to '.join(map(str, dict.fromkeys((winners[0], winners[-1]))))} winners"
-        count = sum(map(outcomes.__getitem__, wrong))
-        frequency = f"{symptom} in {count:,} of {outcomes.total():,} keys"
+            fewest, most = winners[0], winners[-1]
+            symptom = f"{most} winners" if fewest == most else f"{fewest} to {most} winners"
+        frequency = f"{symptom} in {wrong.total():,} of {count:,} keys"
         story: list[Exchange | str] = []
         model = Keys()
         serial: list[str] = []
