@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import re
 import time
 from collections.abc import Callable, Hashable, Sequence
 from typing import Final, NamedTuple
@@ -13,6 +14,8 @@ from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 LONGEST_WORD: Final = 200
 _BEGINNING: Final = 12
+_ESCAPE: Final = re.compile(r"\\x..|\\.")
+_LETTERS: Final = {r"\x0d": r"\r", r"\x0a": r"\n"}
 Words = tuple[bytes, ...]
 
 
@@ -66,10 +69,10 @@ def written(command: Words | bytes) -> str:
 
 
 def shown(reply: Reply | Missing) -> str:
-    """Return a reply as `redis-cli` prints it, but an array on one line.
+    r"""Return a reply as `redis-cli` prints it, but an array on one line.
 
-    >>> shown([1, None, b"a b", Line(b"OK")])
-    '[(integer) 1, (nil), "a b", OK]'
+    >>> print(shown([1, None, b"a\r\n", Line(b"OK")]))
+    [(integer) 1, (nil), "a\r\n", OK]
     """
     match reply:
         case Missing():
@@ -91,6 +94,7 @@ def _string(data: bytes) -> str:
     """Return a string in quotes, or only its beginning and its size if it is long."""
     is_long = len(data) > LONGEST_WORD
     text = quoted(data[:_BEGINNING] if is_long else data).decode()
+    text = _ESCAPE.sub(lambda found: _LETTERS.get(found[0], found[0]), text)
     if not text.startswith('"'):
         text = f'"{text}"'
     return f"{text}… ({len(data):,} bytes)" if is_long else text

@@ -15,6 +15,7 @@ from fuzzfarm.targets.kit.reduction import replaced, shorter
 from fuzzfarm.targets.kv.checks import exchanges
 from fuzzfarm.targets.kv.checks.confirmed_differences import passed_over, passing_over
 from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange, Facts, Story, Words
+from fuzzfarm.targets.kv.checks.wire import requests
 from fuzzfarm.targets.kv.inputs import dialog, supported_commands
 from fuzzfarm.targets.kv.inputs.commands import command_of
 from fuzzfarm.targets.kv.inputs.dialog import Send
@@ -165,7 +166,11 @@ def _fewest_words(words: Words) -> int:
 
 
 def _shorter_messages(steps: Sequence[dialogs.Message]) -> Iterator[list[dialogs.Message]]:
+    """Yield the steps with one message shorter. Whole commands must not become malformed."""
     for index, message in enumerate(steps):
+        parsed = requests.read(message.data, known=True)
+        if parsed.end == requests.WHOLE and parsed.commands:
+            continue
         for data in shorter(message.data):
             yield replaced(steps, index, dialogs.Message(dialogs.SEND, data, message.connection))
 

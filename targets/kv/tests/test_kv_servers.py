@@ -299,7 +299,7 @@ def test_every_output_shows_the_same_commands(tmp_path):
     shown = farm.triage("show", crash).stdout
     issue = (farm.project / "issue.md").read_text()
 
-    finish(farm.launch("build", "-o", "page.html", room="reports"), 0)
+    finish(farm.launch("build", "--format", "html", "--output", "page.html", room="reports"), 0)
     page = html.unescape(re.sub("<[^>]*>", " ", (farm.project / "page.html").read_text()))
 
     for output in (summary, shown, page, farm.fuzz("replay", crash).stdout, issue):
