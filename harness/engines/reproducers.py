@@ -94,6 +94,11 @@ class Reproducer:
     is_session: bool = False
     """Whether the lines are a session to paste, which shows the failure without fuzzfarm."""
 
+    @property
+    def is_conversation(self) -> bool:
+        """Whether the session is of commands to a server, which have no short test."""
+        return any(line.role is Role.COMMAND for line in self.lines)
+
 
 def section(label: str, steps: Iterable[str]) -> tuple[Line, ...]:
     """Return steps below a heading, or nothing if there are none."""

@@ -127,9 +127,8 @@ class Bug:
     @property
     def is_exportable(self) -> bool:
         """Whether `triage export` can write a stand-alone test for this kind of input."""
-        roles = {line.role for line in self.finding.reproducer.lines}
-        if self.finding.reproducer.is_session and Role.COMMAND not in roles:
-            return Role.SOURCE not in roles
+        if self.finding.reproducer.is_session and not self.finding.reproducer.is_conversation:
+            return all(line.role is not Role.SOURCE for line in self.finding.reproducer.lines)
         return self.check is not None and not engine_of(self.check).not_exportable
 
     @property

@@ -109,9 +109,10 @@ def report(crash: Crash, extras: TargetContent) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
     selection = short_form(crash.example.selection)
     finding = presenting.of_crash(crash, root=repository_root())
-    test = _test(crash, extras, is_short=finding.reproducer.is_session)
+    is_short = finding.reproducer.is_session and not finding.reproducer.is_conversation
+    test = _test(crash, extras, is_short=is_short)
     # A short test is the best way to reproduce a crash, because it needs no fuzzfarm.
-    is_first = finding.reproducer.is_session and bool(extras.test)
+    is_first = is_short and bool(extras.test)
     return [
         _what_failed(crash, finding, extras),
         _facts(crash),

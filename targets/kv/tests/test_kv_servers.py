@@ -302,20 +302,21 @@ def test_every_output_shows_the_same_commands(tmp_path):
     finish(farm.launch("build", "--format", "html", "--output", "page.html", room="reports"), 0)
     page = html.unescape(re.sub("<[^>]*>", " ", (farm.project / "page.html").read_text()))
 
-    for output in (summary, shown, page, farm.fuzz("replay", crash).stdout, issue):
+    for output in (summary, shown, farm.fuzz("replay", crash).stdout, issue):
         assert re.search(r"mine> SET (\w) 1\s+OK\s+mine> RENAME \1 \1\s+OK\s+mine> GET", output)
         assert 'expected: "1"' in output
+    assert re.search(r'mine> GET \w\n\(nil\)\nexpected: "1"', page)
     verbose = farm.triage("show", crash, "--verbose").stdout
     assert "state.talk(" in verbose
     assert not re.search(r"Draw \d", verbose + json.dumps(farm.crashes))
 
 
 def test_the_gate_stops_a_new_race_although_another_is_open(tmp_path):
-    farm = project_with(tmp_path, ["races=GETSET"])
+    farm = project_with(tmp_path, ["clients=3", "races=GETSET"])
     git(farm.project, "init", "-q")
     git(farm.project, "add", ".")
     git(farm.project, "commit", "-qm", "base")
-    write_server(farm.project, ["races=GETSET,SETNX"])
+    write_server(farm.project, ["clients=3", "races=GETSET,SETNX"])
 
     done = farm.fuzz("gate", "kv:bursts@mine", "--base", "HEAD", "--jobs", "1")
 

@@ -67,19 +67,27 @@ def check(data: bytes, pair: Pair) -> str:
     talks: list[Talk] = []
     try:
         for burst in wanted or BURSTS:
-            with scenario.separately(burst.name), watching(server, step=f"bursts: {burst.name}"):
+            with scenario.separately(burst.name), _watched(server, burst, talks):
                 server.clear()
-                talks = talks or server.connect_up_to(CLIENTS)
+                talks[:] = talks or server.connect_up_to(CLIENTS)
                 if len(talks) < 2:
                     return "left out: the server does not serve several clients at once"
                 sender = _Sender(server, talks, burst)
                 if sender.is_testable():
                     counts.append(sender.judge(scale, REPEATS if wanted else 1))
-                continue
-            _close(talks)  # the failure may have left replies unread, or ended the server
     finally:
         _close(talks)
     return f"{len(counts)} kinds of writes are atomic on {sum(counts):,} keys"
+
+
+@contextlib.contextmanager
+def _watched(server: Private | Shared, burst: Burst, talks: list[Talk]) -> Iterator[None]:
+    try:
+        with watching(server, step=f"bursts: {burst.name}"):
+            yield
+    except Violation:
+        _close(talks)  # the failure may have left replies unread, or ended the server
+        raise
 
 
 def _close(talks: list[Talk]) -> None:
