@@ -23,7 +23,8 @@ _LEADING: Final = re.compile(
     rf"""(?:  File "[^"\n]*/(?:{_CALLERS})/[^\n]*\n(?:    [^\n]*\n)*)++(?=  File ")"""
 )
 _OUR_FRAME: Final = re.compile(
-    r'(?m)^  File "[^"\n]*/(?:fuzzfarm/(?:harness|targets)|(?:site|dist)-packages/hypothesis)/'
+    r'(?m)^  File "[^"\n]*/(?:fuzzfarm/(?:harness|targets)/|(?:site|dist)-packages/hypothesis/'
+    r'|python3\.\d+/contextlib\.py")'
     r"[^\n]*\n(?:    [^\n]*\n)*"
 )
 _BARE_HEADING: Final = re.compile(r'(?m)^Traceback \(most recent call last\):\n(?!  File ")')

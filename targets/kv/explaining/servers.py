@@ -23,7 +23,9 @@ from fuzzfarm.targets.kv.inputs.values import FEW, NAMES
 from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.toolkit import attempts, notes
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire.resp_client import Malformed
 
 SLOW_S: Final = 3.0
 """The seconds of an execution beyond which it is not repeated, as after a timeout."""
@@ -58,8 +60,10 @@ def explain(failed: FailedCase) -> Explanation:
         else:
             command = exchanges.written(item.command)
             conversation.add(command, exchanges.shown(item.reply), item.client)
+    if isinstance(error, Violation) and isinstance(error.former_error, Malformed):
+        conversation.comment(f"the server sends {error.detail}")
     needs: Sequence[str] = ()
-    if isinstance(facts := getattr(error, "facts", None), Facts):
+    if isinstance(error, Violation) and isinstance(facts := error.facts, Facts):
         conversation.expected = facts.expected
         if facts.command:
             needs = [facts.command]
@@ -150,7 +154,7 @@ def _plainer_commands(steps: Sequence[dialog.Step]) -> Iterator[list[dialog.Step
         for at in range(2, len(words)):
             fewer = (words[:at] + words[at + count :] for count in (2, 1))
             candidates += [rest for rest in fewer if len(rest) >= _fewest_words(words)]
-            if words[at] not in NAMES and not words[at].isupper():
+            if words[at] not in (*NAMES, *FEW) and not words[at].isupper():
                 candidates.append((*words[:at], b"1", *words[at + 1 :]))
         yield from (replaced(steps, index, Send(candidate)) for candidate in candidates)
 
