@@ -5,14 +5,16 @@ A crash ID is made from its key, so the phrases in keys must never change. Their
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import re
+from collections.abc import Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.exchanges import Facts, Missing, shown
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 _TYPES: Final = {
@@ -104,8 +106,19 @@ def at_step(error: Violation, step: str) -> Violation:
         for note in getattr(error, "__notes__", ()):
             if not note.startswith(KEY_NOTE):
                 named.add_note(note)
-    named.former_key = error.oracle
+    named.former_key = error.oracle if key != error.oracle else ""
     return named
+
+
+@contextlib.contextmanager
+def naming_hangs(step: str) -> Iterator[None]:
+    """Add the step to a hang that the launcher has seen. A report names any other failure."""
+    try:
+        yield
+    except ServerFailure as failure:
+        if failure.summary == HUNG:
+            raise at_step(failure, step) from None
+        raise
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

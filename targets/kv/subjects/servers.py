@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.checks.sending import CommandServer
-from fuzzfarm.targets.kv.checks.wording import at_step, violation
+from fuzzfarm.targets.kv.checks.wording import at_step, naming_hangs, violation
 from fuzzfarm.targets.kv.inputs import commands, supported_commands
 from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.servers import launcher
-from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire.resp_client import (
     PATIENCE_S,
@@ -225,7 +225,7 @@ def reporting(server: object) -> contextlib.AbstractContextManager[None]:
 
 
 @contextlib.contextmanager
-def watched(*servers: CommandServer, step: str = "") -> Iterator[None]:
+def watched(*servers: CommandServer, step: str = "kv") -> Iterator[None]:
     """Run a block like `watching`, but count it as untested if it ends without a verdict."""
     try:
         with watching(*servers, step=step):
@@ -235,22 +235,17 @@ def watched(*servers: CommandServer, step: str = "") -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def watching(*servers: CommandServer, step: str = "") -> Iterator[None]:
+def watching(*servers: CommandServer, step: str = "kv") -> Iterator[None]:
     """Monitor the servers during a block, and raise Violation if one of them crashes or hangs.
 
     The last server is the subject. `step` names the check and the command, for a failure that no
     report of the server names. Raise Undecided if a server was only slow, or was disturbed.
     """
-    try:
-        with reporting(servers[-1]):
-            try:
-                yield
-            except (Closed, Hung, Malformed, ConnectionError) as error:
-                raise _loss(servers, error, step) from None
-    except ServerFailure as failure:
-        if step and failure.summary == HUNG:
-            raise at_step(failure, step) from None
-        raise
+    with naming_hangs(step), reporting(servers[-1]):
+        try:
+            yield
+        except (Closed, Hung, Malformed, ConnectionError) as error:
+            raise _loss(servers, error, step) from None
 
 
 def _loss(servers: Sequence[CommandServer], error: Exception, step: str) -> Exception:
@@ -258,12 +253,11 @@ def _loss(servers: Sequence[CommandServer], error: Exception, step: str) -> Exce
     for server in servers:
         what, answer = server.examine()
         if what:
-            found = violation(f"kv: the server {what}", answer)
-            return at_step(found, step) if step else found
+            return at_step(violation(f"kv: the server {what}", answer), step)
     if isinstance(error, Hung):
         return Undecided(LATE, SLOW)
     what = "malformed reply" if isinstance(error, Malformed) else "the server closes the connection"
-    found = Violation(f"{step or 'kv'}: {what}", str(error))
+    found = Violation(f"{step}: {what}", str(error))
     found.former_error = error
     return found
 

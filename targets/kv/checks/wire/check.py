@@ -18,7 +18,7 @@ from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange, Facts, Missi
 from fuzzfarm.targets.kv.checks.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.checks.wire.requests import LOGIN, LOST, PARTIAL, WHOLE, ParsedRequests
 from fuzzfarm.targets.kv.checks.wire.server import Attacked
-from fuzzfarm.targets.kv.checks.wording import at_step, violation
+from fuzzfarm.targets.kv.checks.wording import at_step, naming_hangs, violation
 from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
@@ -26,7 +26,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import attempts, remarks
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.wire.resp_client import (
@@ -100,16 +100,14 @@ def check(data: bytes, subject: Pair) -> None:
         return
     attempts.record(Attempt(lambda: dialog, lambda: _story(steps)))
     try:
-        with server.watch():
+        with naming_hangs(_step_of(clients)), server.watch():
             server.begin()
             if server.shared is None:
                 _play(server, steps, clients)
             else:
                 _play_shared(server, server.shared, data, steps, clients)
-    except ServerFailure as failure:
+    except ServerFailure:
         server.stop()
-        if failure.summary == HUNG:
-            raise at_step(failure, _step_of(clients)) from None
         raise
     except Undecided as nothing:
         nothing.remark()
