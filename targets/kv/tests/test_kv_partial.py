@@ -10,6 +10,7 @@ import sys
 import pytest
 
 from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.concurrent import bursts
 from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.checks.stress import scenarios
@@ -68,6 +69,7 @@ def test_a_correct_small_server_passes_every_check(open_pair, monkeypatch, quirk
     pair = open_pair(by_command(quirk), attach=attach)
     agree.check(MIXED, pair)
     concurrent(PLAN, pair)
+    assert bursts.check(b"writes 0.01", pair).startswith("2 kinds of writes are atomic")
     wire.check(dialog(LOGIN + encode((b"HSET", KEY, b"f", b"1")) + encode((b"GET", KEY))), pair)
     state = machine(pair)()
     for command in ((b"SET", b"a", b"1"), (b"SET", b"a", b"2", b"XX"), (b"LPOP", b"a")):

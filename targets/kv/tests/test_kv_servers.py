@@ -21,9 +21,10 @@ from fuzzfarm.targets.kv.checks.stress import scenarios
 from fuzzfarm.targets.kv.checks.wire import check as wire
 from fuzzfarm.targets.kv.explaining import servers
 from fuzzfarm.targets.kv.subjects import adapters
+from fuzzfarm.targets.kv.subjects.reference import reference
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.broken_servers import starter
-from fuzzfarm.targets.toolkit import attempts, notes, remarks, resource, scenario
+from fuzzfarm.targets.toolkit import attempts, faults, notes, remarks, resource, scenario
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
@@ -206,6 +207,15 @@ def test_each_race_is_a_failure_that_states_its_frequency(open_pair, attach):
 
     assert [summary.split()[1] for summary in found] == ["DEL", "GETSET", "SETNX"]
     assert re.fullmatch(r".*atomic: (\d to )?\d winners in [\d,]+ of [\d,]+ keys", found[2])
+
+
+def test_a_race_that_pipelines_conceal_is_found():
+    with faults.planted("condition-races"):
+        pair = reference()
+        run = scenario.selecting(bursts.check)
+        with pytest.raises(Violation, match="winners"):
+            run(b"writes 0.1\n[SETNX] bursts: SETNX is not atomic", pair)
+        pair.networked.stop()
 
 
 def test_a_death_in_one_burst_hides_no_later_race(open_pair):

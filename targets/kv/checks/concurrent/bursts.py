@@ -10,6 +10,7 @@ import collections
 import contextlib
 import functools
 import itertools
+import math
 import time
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -126,12 +127,10 @@ class _Sender:
         self._is_explained = functools.cache(self._has_order)
         prefix = server.prefix if isinstance(server, Shared) else b""
         prefix += b"%d" % BURSTS.index(burst)  # a burst that has failed may have left its keys
-        size = BATCH if server.dialect.pipelines else 1
         # A proxy that shards by the part in braces keeps a key and its sources together.
-        self._keys = [b"%b{%d}" % (prefix, number) for number in range(size)]
+        self._keys = [b"%b{%d}" % (prefix, number) for number in range(BATCH)]
         self._requests = [
-            b"".join([encode(_for_key(step.words, key)) for key in self._keys])
-            for step in self._steps
+            [encode(_for_key(step.words, key)) for key in self._keys] for step in self._steps
         ]
         names = {word for step in self._steps for word in step.words if word.startswith(b"KEY")}
         self._written = [word for key in self._keys for word in _for_key(tuple(names), key)]
@@ -157,11 +156,13 @@ class _Sender:
         wrong = collections.Counter[Outcome]()
         count = 0
         for _ in range(repeats):
-            end_s = time.monotonic() + MOST_S * scale
-            for _ in range(max(int(KEYS * scale) // len(self._keys), 1)):
-                outcomes = self._play(at_once=True)
-                count += len(outcomes)
+            end_s = math.inf
+            for number in range(max(int(KEYS * scale) // BATCH, 2)):
+                # A server may run a whole pipeline under one lock, so the first batch has none.
+                outcomes = self._play(at_once=True, is_pipelined=number > 0)
+                count += BATCH
                 wrong.update(itertools.filterfalse(self._is_explained, outcomes))
+                end_s = min(end_s, time.monotonic() + MOST_S * scale)
                 if wrong.total() >= ENOUGH or time.monotonic() > end_s:
                     break
             if wrong:
@@ -173,7 +174,7 @@ class _Sender:
         """Delete the keys after a block, which need not succeed on a server with other data."""
         server = self._server
         if isinstance(server, Shared):
-            server.admit(len(self._keys) * KEY_BYTES, b"writes")
+            server.admit(BATCH * KEY_BYTES, b"writes")
             with cleaning(lambda: server.delete([self._written])):
                 yield
         else:
@@ -181,19 +182,18 @@ class _Sender:
             for words in server.dialect.deletions(self._written):
                 server.ask(*words)
 
-    def _play(self, *, at_once: bool) -> list[Outcome]:
+    def _play(self, *, at_once: bool, is_pipelined: bool = True) -> list[Outcome]:
         """Send all steps for a batch of new keys, and return the outcome of each key."""
         columns: list[list[Reply]] = []
-        pending: list[tuple[Talk, bytes]] = []
+        together: list[tuple[Talk, list[bytes]]] = []
         with self._fresh_keys():
-            for step, request in zip(self._steps, self._requests, strict=True):
-                pending.append((self._talks[(step.client or 1) - 1], request))
+            for step, requests in zip(self._steps, self._requests, strict=True):
+                together.append((self._talks[(step.client or 1) - 1], requests))
                 if at_once and step.client and step.client < len(self._talks):
                     continue
-                for talk, data in pending:
-                    talk.send(data)
-                columns += [[talk.read() for _ in self._keys] for talk, _ in pending]
-                pending.clear()
+                is_whole = self._server.dialect.pipelines and (is_pipelined or not step.client)
+                columns += _replies(together, BATCH if is_whole else 1)
+                together.clear()
         return [tuple(map(_hashable, replies)) for replies in zip(*columns, strict=True)]
 
     def _has_order(self, outcome: Outcome) -> bool:
@@ -237,6 +237,17 @@ class _Sender:
     def _winners(self, outcome: Outcome) -> int:
         replies = zip(self._steps, outcome, strict=True)
         return sum(bool(reply) for step, reply in replies if step.client)
+
+
+def _replies(clients: Sequence[tuple[Talk, list[bytes]]], size: int) -> list[list[Reply]]:
+    """Send each client's requests in pipelines of one size, all at once, and return its replies."""
+    columns: list[list[Reply]] = [[] for _ in clients]
+    for first in range(0, BATCH, size):
+        for talk, requests in clients:
+            talk.send(b"".join(requests[first : first + size]))
+        for (talk, _), column in zip(clients, columns, strict=True):
+            column += [talk.read() for _ in range(size)]
+    return columns
 
 
 def _for_key(words: Words, key: bytes) -> Words:
