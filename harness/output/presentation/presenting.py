@@ -180,6 +180,8 @@ def _headline(failure: Failure) -> str:
     name = demonstration.function
     if demonstration.language != COMMANDS:
         name = ".".join(name.split(".")[-2:])
+    elif failure.kind != "oracle":  # the title has the server's own report
+        return ""
     _, _, error_class = failure.type.rpartition(".")
     return f"{name}{demonstration.given}: {demonstration.summary or error_class}"
 

@@ -46,6 +46,8 @@ def test_the_steps_are_reduced_to_those_of_the_same_crash():
     ]
     assert layout.script(finding) == "lock\nwrite"
     assert finding.headline == "127.0.0.1:7: a lost key"
+    panic = dataclasses.replace(failure, kind="death")
+    assert not presenting.of_failure(Failing("kv", b"", panic)).headline
 
 
 def test_steps_that_do_not_fail_again_have_no_conversation():

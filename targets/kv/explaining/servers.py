@@ -144,19 +144,33 @@ def _play_wire(failed: FailedCase, steps: Sequence[dialogs.Message]) -> None:
 
 def _plainer_commands(steps: Sequence[dialog.Step]) -> Iterator[list[dialog.Step]]:
     """Yield the steps with one command plainer. A write may become a plain SET of its key."""
+    yield from _with_fewer_keys(steps)
     for index, step in enumerate(steps):
         if not isinstance(step, Send):
             continue
         words = step.words
         candidates = [words]  # on the first connection
         if index < len(steps) - 1 and words[1:]:
-            candidates.append((b"SET", words[1], b"1"))
+            candidates += [(b"SET", words[1], value) for value in (b"1", *words[2:])]
         for at in range(2, len(words)):
             fewer = (words[:at] + words[at + count :] for count in (2, 1))
             candidates += [rest for rest in fewer if len(rest) >= _fewest_words(words)]
             if words[at] not in (*NAMES, *FEW) and not words[at].isupper():
                 candidates.append((*words[:at], b"1", *words[at + 1 :]))
         yield from (replaced(steps, index, Send(candidate)) for candidate in candidates)
+
+
+def _with_fewer_keys(steps: Sequence[dialog.Step]) -> Iterator[list[dialog.Step]]:
+    """Yield the steps with another key in place of the first one."""
+    sent = [step for step in steps if isinstance(step, Send)]
+    keys = [*dict.fromkeys(word for step in sent for word in step.words[1:2])]
+
+    def renamed(step: dialog.Step, key: bytes) -> dialog.Step:
+        if not isinstance(step, Send):
+            return step
+        return Send(tuple(key if word == keys[0] else word for word in step.words), step.speaker)
+
+    yield from ([renamed(step, key) for step in steps] for key in keys[1:])
 
 
 def _fewest_words(words: Words) -> int:

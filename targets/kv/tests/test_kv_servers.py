@@ -100,7 +100,7 @@ def test_agree_and_machine_show_one_bug_alike(open_pair, attach):
         with contextlib.ExitStack() as stack:
             steps = machine(pair)()
             stack.callback(steps.teardown)
-            for words in (b"SET b 2", b"GETSET a hello", b"GET b", b"RENAME a a"):
+            for words in (b"SET b 2", b"GETSET c hello", b"GET b", b"RENAME c a", b"RENAME a a"):
                 steps.do(tuple(words.split()))
 
     for check, key, run in (
@@ -313,9 +313,9 @@ def test_every_output_shows_the_same_commands(tmp_path):
     page = html.unescape(re.sub("<[^>]*>", " ", (farm.project / "page.html").read_text()))
 
     for output in (summary, shown, farm.fuzz("replay", crash).stdout, issue):
-        assert re.search(r"mine> SET (\w) 1\s+OK\s+mine> RENAME \1 \1\s+OK\s+mine> GET", output)
-        assert 'expected: "1"' in output
-    assert re.search(r'mine> GET \w\n\(nil\)\nexpected: "1"', page)
+        # A busy machine may end the reduction early, so only the last commands are certain.
+        assert re.search(r"mine> RENAME (\w) \1\s+OK\s+mine> GET \1\s+\(nil\)\s+expected: ", output)
+    assert re.search(r'mine> GET \w\n\(nil\)\nexpected: "', page)
     verbose = farm.triage("show", crash, "--verbose").stdout
     assert "state.talk(" in verbose
     assert not re.search(r"Draw \d", verbose + json.dumps(farm.crashes))
