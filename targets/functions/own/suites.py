@@ -14,7 +14,7 @@ from fuzzfarm.targets.functions import bench, stress
 from fuzzfarm.targets.functions.own.guests import Guest
 from fuzzfarm.targets.functions.subjects.code import Failure, OwnRuntime
 from fuzzfarm.targets.kit.program_code import ProgramCode
-from fuzzfarm.targets.support.platform import host, procfs
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import machine_load, scenario
 from fuzzfarm.targets.toolkit.oracles import Overrun, Violation
 from fuzzfarm.targets.toolkit.program.wire import Status
@@ -146,9 +146,10 @@ def _timeout(session: _Session, _scale: float) -> tuple[bool, str]:
 
 def _is_computing(pid: int) -> bool:
     """Return whether a process uses a core while it has no call to answer."""
-    before_s = procfs.cpu_s([pid])
+    before = host.status(pid)
     time.sleep(_IDLE_S)
-    return procfs.cpu_s([pid]) - before_s > _IDLE_S / 5
+    after = host.status(pid)
+    return bool(before and after and after.cpu_s - before.cpu_s > _IDLE_S / 20)
 
 
 def _memory(session: _Session, _scale: float) -> tuple[bool, str]:

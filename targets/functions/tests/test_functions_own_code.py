@@ -1,5 +1,7 @@
 """The checks of `functions` and `wasm:limits` on a runtime that is a Python class or function."""
 
+import threading
+
 import pytest
 
 from fuzzfarm.targets.functions.own import rules, suites
@@ -119,3 +121,26 @@ def test_a_scenario_fails_only_on_its_bug(monkeypatch, scenario, bug):
     monkeypatch.setattr(small_runtime, "BUG", bug)
     with pytest.raises(Violation, match="misses its threshold"):
         suites.check_stress(scenario.encode(), subject)
+
+
+@pytest.mark.integration
+def test_a_loop_that_goes_on_after_its_timeout_fails_the_scenario(monkeypatch):
+    _, subject = own_code.jobs("functions", Runtime)
+    is_over = threading.Event()
+    execute = small_runtime._execute
+
+    def spin():
+        while not is_over.is_set():
+            pass
+
+    def abandon(module, milliseconds, *more):
+        if milliseconds == 2000:
+            threading.Thread(target=spin).start()
+        return execute(module, milliseconds, *more)
+
+    monkeypatch.setattr(small_runtime, "_execute", abandon)
+    try:
+        with pytest.raises(Violation, match="the loop goes on"):
+            suites.check_stress(b"timeout 1", subject)
+    finally:
+        is_over.set()
