@@ -131,6 +131,8 @@ class Site:
     """The location of the test site on disk."""
 
     base: pathlib.Path
+    is_read_only: bool = False
+    """Whether another process has made it, so that the sandbox would report a write."""
 
     @property
     def strict(self) -> pathlib.Path:
@@ -152,9 +154,13 @@ class Site:
 
         Code often treats some type of file apart, and no list could have them all.
         """
+        if self.is_read_only:
+            return
         for name in map(bytes.decode, _TYPED_SECRET.findall(target)):
             if name != "secret.txt" and not (self.base / name).exists():
-                with contextlib.suppress(OSError):  # a server's site may be read-only by now
+                with contextlib.suppress(
+                    OSError
+                ):  # the code under test may have changed the folder
                     (self.base / name).write_bytes(MARKERS["secret.txt"] * 40)
                     (self.base / name).chmod(0o644)
 

@@ -29,7 +29,8 @@ def server(record: Mapping[str, Any]) -> FileServer:
     """Return the server of an entry. Raise FarmError if the entry is wrong or nothing responds."""
     settings = from_record(record)
     if "site" in record:
-        return _Configured(settings, site.Site(pathlib.Path(record["site"]))).subject
+        shared = site.Site(pathlib.Path(record["site"]), is_read_only=True)
+        return _Configured(settings, shared).subject
     return _Configured(settings, site.make_public() if settings.command else site.make()).subject
 
 

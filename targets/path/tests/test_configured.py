@@ -1,6 +1,7 @@
 """Tests for real servers started from the project's settings, and for their canary files."""
 
 import dataclasses
+import json
 import pathlib
 import random
 import re
@@ -10,6 +11,7 @@ import tomllib
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.path import TARGET
 from fuzzfarm.targets.path.checks import contain, total, untested_server
@@ -185,3 +187,19 @@ def test_an_address_on_another_machine_is_rejected(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(FarmError, match="only servers on this machine"):
         TARGET.subject("server://far")  # this describes the subject, and connects to nothing
+
+
+@pytest.mark.integration
+def test_a_worker_writes_nothing_to_the_supervisors_site(tmp_path):
+    """The sandbox would report that write as an attempt of the code under test."""
+    command = json.dumps([*STDLIB, "{root}"])
+    entry = f'[tool.fuzzfarm.servers.web]\ntarget = "path"\ncommand = {command}\n'
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project/pyproject.toml").write_text(entry)
+    (tmp_path / "seeds").mkdir()
+    (tmp_path / "seeds/unusual").write_bytes(b"/../secret.unusual")
+    farm = Farm(tmp_path / "home", tmp_path / "project")
+    seeds = ("--seeds", str(tmp_path / "seeds"))
+    done = farm.fuzz("run", "path:contain", "--jobs", "1", "--executions", "1", *seeds)
+    assert "path:contain@web" in done.stdout, done.stderr
+    assert "blocked" not in done.stdout + done.stderr
