@@ -11,6 +11,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Fuzz,
     Machine,
     Property,
+    QuickSuite,
     Subject,
     Suite,
     Target,
@@ -139,12 +140,20 @@ TARGET = Target(
             summary="the replies to concurrent clients are linearizable",
             subjects=(*RESP_SERVERS, CODE),
             timeout_s=20.0,
+            fails_by_chance=True,
             for_code=Property(
                 strategy=f"{ME}.checks.concurrent.in_process:strategy",
                 check=f"{ME}.checks.concurrent.in_process:check",
                 summary="concurrent calls have an outcome that some serial order of them has",
                 timeout_s=60.0,  # a replay tries every switch point
             ),
+        ),
+        "bursts": QuickSuite(
+            check=f"{ME}.checks.concurrent.bursts:check",
+            scenarios=("writes",),
+            summary="each conditional write is atomic when clients send it for many keys at once",
+            subjects=RESP_SERVERS,
+            fails_by_chance=True,
         ),
         "wire": Wire(
             graph=f"{ME}.checks.wire.graph:build",
@@ -163,7 +172,7 @@ TARGET = Target(
                 "ends": "keys expire at most 50 ms early and 200 ms late",
                 "compression": "every value is read back unchanged",
                 "tenants": "each tenant can read only its own keys",
-                "memory": "writes fail with OOM, and stored data stays intact",
+                "memory": "writes are rejected or evict keys, and stored data stays intact",
             },
         ),
         "settings": Property(
