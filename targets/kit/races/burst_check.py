@@ -37,7 +37,9 @@ from fuzzfarm.targets.toolkit.servers.starting import last_words
 
 NO_OVERLAP: Final = "the program's threads have hardly run at the same time: give it two idle cores"
 _MOST_OUTPUT: Final = 4000
-_SANITIZER: Final = re.compile(r"\w+Sanitizer: (?!DEADLYSIGNAL)[a-zA-Z-]+(?: [a-z-]+-free| race)?")
+_SANITIZER: Final = re.compile(
+    r"\w+Sanitizer: (?!DEADLYSIGNAL)[a-zA-Z-]+(?: [a-z-]+-free| race)?|(?<=WARNING: )DATA RACE"
+)
 _failed: Final[dict[Burst, Tally]] = {}
 """The races that this process has seen. A search drops a failure that does not fail again."""
 
