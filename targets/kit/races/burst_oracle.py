@@ -8,6 +8,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import functools
+import operator
 import time
 from collections.abc import Hashable, Mapping
 from typing import Final, NamedTuple
@@ -25,6 +26,9 @@ from fuzzfarm.targets.toolkit.program.wire import ErrorReport, Request
 SERIAL_CRASH: Final = "the calls crash even without threads: fix what the other checks report"
 SLOW_CALLS: Final = "the calls wait for more than half a second: shorten that for the test"
 IN_BUBBLE: Final = f"a call that waits for time while another runs {bubbles.OBSTACLE}"
+FEWEST_OVERLAPS: Final = 0.2
+PATIENCE: Final = 2
+"""A burst that lacks this share of its overlaps, as on a busy machine, gets so much more time."""
 CONTROL_FACTOR: Final = 5
 FEWEST_CONTROLS: Final = 128
 CONTROL_S: Final = 2.0
@@ -37,15 +41,18 @@ class Effort(NamedTuple):
     rounds: int
     overlaps: int
     """The rounds, and those among them with overlapping calls, after which a burst has passed."""
-    failures: int
-    """The failed rounds that suffice. From the first one on, only they and `most_s` end it."""
     seconds: float
-    most_s: float
+    failures: int = 1
+    sample: int = 0
+    further_s: float = 0.0
+    """The failures, all rounds, and the time after the first failure, for its frequency."""
 
 
-SEARCH: Final = Effort(rounds=64, overlaps=16, failures=2, seconds=1.0, most_s=5.0)
-BLAME: Final = Effort(rounds=500, overlaps=100, failures=1, seconds=1.0, most_s=0.0)
-REPLAY: Final = Effort(rounds=3000, overlaps=1000, failures=10, seconds=15.0, most_s=5.0)
+SEARCH: Final = Effort(rounds=64, overlaps=16, seconds=1.0)
+BLAME: Final = Effort(rounds=256, overlaps=64, seconds=0.5)
+REPLAY: Final = Effort(
+    rounds=3000, overlaps=1000, seconds=5.0, failures=10, sample=300, further_s=2.0
+)
 
 
 class NoVerdict(Exception):
@@ -89,6 +96,12 @@ class SerialOrders(lin.Model):
         ]
         return lin.check(operations, self).ok
 
+    def is_prepared(self, history: History) -> bool:
+        """Return whether the calls before the race have ended as usual, as their files may not."""
+        usual = next(iter(self.histories.values()))
+        outcomes = (map(self._outcome, self.burst.before, each.before) for each in (history, usual))
+        return all(map(operator.eq, *outcomes))
+
     def outcomes(self, history: History) -> tuple[Hashable, ...]:
         """Return the part that counts of each racing call's answer, and of each later one's."""
         requests = (*self.burst.racing, *self.burst.after)
@@ -122,6 +135,16 @@ class Tally:
         """The number of rounds that have failed."""
         return self.wrong.total() or int(self.crash is not None)
 
+    def lacks_overlaps(self, effort: Effort) -> bool:
+        """Return whether the calls have overlapped so rarely that a pass shows little."""
+        return self.overlaps < FEWEST_OVERLAPS * effort.overlaps
+
+    def is_complete(self, effort: Effort) -> bool:
+        """Return whether the rounds so far show a pass, or the frequency of a failure."""
+        if self.failures:
+            return self.failures >= effort.failures and self.rounds >= effort.sample
+        return self.rounds >= effort.rounds and self.overlaps >= effort.overlaps
+
 
 def tally_of(burst: Burst, effort: Effort) -> Tally:
     """Repeat a burst, and count the failures that it has only with threads. Raise NoVerdict."""
@@ -131,8 +154,10 @@ def tally_of(burst: Burst, effort: Effort) -> Tally:
     if tally.size > 1 and tally.crash is not None and tally.crash.cause.is_limit:
         if tally.crash.cause is Cause.MEMORY or bubbles.stalls_caller(tally.crash):
             batches.most = 1
-        # Many objects or many short waits also exceed a limit.
-        tally = _repeated(model, batches, effort, 1)
+        # Many objects or many short waits also exceed a limit, so only a single one can show a
+        # deadlock. That is slower, and deserves the effort of a replay.
+        batches.size = 1
+        tally = _repeated(model, batches, REPLAY if batches.most > 1 else effort, 1)
     if tally.crash is not None and bubbles.stalls_caller(tally.crash):
         raise NoVerdict(IN_BUBBLE)
     if not tally.failures or _is_steady(tally, batches):
@@ -179,9 +204,9 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
     tally = Tally(model)
     is_allowed = functools.cache(model.allows)
     end_s = time.monotonic() + effort.seconds
-    while time.monotonic() < end_s and tally.failures < effort.failures:
-        is_enough = tally.rounds >= effort.rounds and tally.overlaps >= effort.overlaps
-        if is_enough and not tally.failures:
+    while not tally.is_complete(effort):
+        is_patient = tally.lacks_overlaps(effort) and not tally.failures
+        if time.monotonic() > end_s + (PATIENCE * effort.seconds if is_patient else 0):
             break
         size = min(batches.size, most)
         try:
@@ -189,13 +214,15 @@ def _repeated(model: SerialOrders, batches: Batches, effort: Effort, most: int) 
         except ProgramCrash as crash:
             return dataclasses.replace(tally, rounds=tally.rounds + size, crash=crash, size=size)
         for history, count in played.items():
+            if not model.is_prepared(history):
+                continue
             tally.rounds += count
             tally.overlaps += count if history.has_overlap else 0
             if is_allowed(history):
                 continue
             tally.crash = tally.crash or _accident_in(model.burst, history)
             if not tally.failures:
-                end_s = time.monotonic() + effort.most_s
+                end_s = time.monotonic() + effort.further_s
             tally.wrong[history] += count
             tally.size = max(tally.size, size)
     return tally

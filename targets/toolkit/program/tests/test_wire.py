@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.toolkit.program import settings, wire
+from fuzzfarm.targets.toolkit.program import settings, together, wire
 from fuzzfarm.targets.toolkit.program.wire import MalformedError, Request, Status
 from fuzzfarm.targets.toolkit.references import load
 
@@ -72,9 +72,13 @@ def test_a_map_keeps_keys_that_python_could_not_hash_or_find_again():
 
 
 def test_the_example_in_the_reference_is_valid():
-    first, *replies = re.findall(r"(?m)^< (.*)", PAGE.read_text())
+    first, *replies, of_threads = re.findall(r"(?m)^< (.*)", PAGE.read_text())
     assert "normalize" in wire.greeting_in(first.encode()).operations
     assert [wire.reply_in(line.encode()).value for line in replies] == ["SELECT ?", None, "no"]
+    add, other = (wire.Request("store.add", 5, ("a", b"1"), number) for number in (0, 1))
+    rounds = [[[add], [add]], [[other], [wire.Request("store.get", 5, ("a",), 1)]]]
+    assert f"> {together.line_of(rounds).decode()}" in PAGE.read_text()
+    assert len(together.reply_in(of_threads.encode(), rounds).rounds) == 2
 
 
 @pytest.mark.parametrize("target", TARGETS)
@@ -88,3 +92,19 @@ def test_the_reference_has_each_operation_and_marks_the_optional_ones(target):
 
 def test_the_reference_has_each_key():
     assert [key for key in settings.KEYS if f"| `{key}` |" not in PAGE.read_text()] == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        b"ok null",
+        b"together 0 1 2 ok null",
+        b"together 0 1 2 ok null & ok null",
+        b"together 0 2 1 ok null & 3 4 ok null",
+        b"together 0 1 2 ok null & 3 4 ok null | 1 2 ok null & 3 4 ok null",
+    ],
+)
+def test_a_reply_to_threads_needs_two_readings_for_each_call(line):
+    get = wire.Request("store.get", 0, ("a",), 0)
+    with pytest.raises(wire.MalformedError):
+        together.reply_in(line, [[[get], [get]]])
