@@ -143,7 +143,10 @@ class _Surveys:
         for number, jobs in enumerate(ready):
             is_tested = any(job.name not in self._untested for job in jobs)
             by_check = {job.selected.check_name: self._passed.get(job.name, 0) for job in jobs}
-            request = self._request(end, is_tested=is_tested)._replace(passed=by_check)
+            # A suite that runs alone is a measurement, which verdicts on features would bury.
+            is_searched = not all(job.selected.check.needs_full_name for job in jobs)
+            is_tried = is_tested and (is_searched or self._plan.options.saves)
+            request = self._request(end, is_tested=is_tried)._replace(passed=by_check)
             share_s = (end_s - time.monotonic()) / (len(ready) - number)
             yield from ((jobs[0], event) for event in self._survey(jobs, request, share_s))
 
