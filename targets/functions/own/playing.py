@@ -16,13 +16,12 @@ from fuzzfarm.targets.functions.own.row_security import Tables
 from fuzzfarm.targets.functions.secrets import pieces
 from fuzzfarm.targets.functions.subjects.code import Failure, OwnRuntime
 from fuzzfarm.targets.kit.operations import Log, Operation
-from fuzzfarm.targets.toolkit import custom_coverage
+from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.oracles import Overrun
 from fuzzfarm.targets.toolkit.owed import Holds, Returns
 from fuzzfarm.targets.wasm.checks.load import verdict
-from fuzzfarm.targets.wasm.checks.runtime_limits import SHORT_MS
 from fuzzfarm.targets.wasm.inputs.module import HEADER
-from fuzzfarm.targets.wasm.subjects.runtime import AMPLE_MS
+from fuzzfarm.targets.wasm.subjects.runtime import AMPLE_MS, SHORT_MS
 
 UPLOAD: Final = "upload"
 """The step that deploys any bytes. No history has it."""
@@ -128,16 +127,21 @@ class _Player:
         supplier = guests.OF_USER.get(new.guest)
         if supplier is not None and supplier not in self._subject.operations:
             return
+        old = self._functions.get(name)
+        if old is not None and not (old.is_enabled or self._subject.has_unique_names):
+            return  # the function that replaces it may be disabled too
         module = self._subject.module(new.guest)
         is_accepted = not isinstance(self._in_time(new, operation, name, module, *more), Failure)
         # One path may be allowed only one function.
         is_rival = new.trigger and any(
-            new.trigger == old.trigger for old in self._functions.values()
+            new.trigger == other.trigger for other in self._functions.values()
         )
-        if name in self._functions and self._subject.has_unique_names:
+        if old is not None and self._subject.has_unique_names:
             require(not is_accepted, rules.UNIQUE_NAMES, "a name that is taken is deployed", FAILS)
         elif new.statuses == (200,) and not is_rival:
             require(is_accepted, rules.REGISTRY, "a working module is rejected", SUCCEEDS)
+        elif new.guest is Guest.LOOP and not is_accepted:
+            remarks.remark(f"loops not tested, because a limit of {SHORT_MS} ms was rejected")
         if is_accepted:
             if name not in self._sent:  # records may outlive their function
                 new.records = []

@@ -50,6 +50,10 @@ class Replacing(Runtime):
     _add = Minimal._add
 
 
+def run_for_seconds(module, milliseconds, memory_bytes):
+    return milliseconds >= 1000 and run(module, milliseconds, memory_bytes)
+
+
 class Idle:
     def deploy(self, _name, _module):
         pass
@@ -144,3 +148,8 @@ def test_a_loop_that_goes_on_after_its_timeout_fails_the_scenario(monkeypatch):
             suites.check_stress(b"timeout 1", subject)
     finally:
         is_over.set()
+
+
+def test_a_runtime_with_whole_seconds_is_tested_with_those(monkeypatch):
+    monkeypatch.setattr(small_runtime, "BUG", "timeout-succeeds")
+    assert own_code.breaks("wasm", run_for_seconds, "", wasm_rules.REPORTS_TRAPS)

@@ -31,9 +31,9 @@ from fuzzfarm.targets.wasm.subjects.runtime import (
     OwnRuntime,
 )
 
-SHORT_MS: Final = 50
 PAGES: Final = MEMORY_BYTES // PAGE_BYTES
 MOST_CALLS: Final = 4
+_REPEATING: Final = {CODES[name] for name in ("loop", "return_call", "return_call_indirect")}
 _SUCCESS: Final = Holds(
     "result is not False", wording=f"a success, as the module needs only {MEMORY_BYTES >> 21} MiB"
 )
@@ -112,14 +112,17 @@ def probes(data: bytes) -> Iterator[Probe]:
 def run_of(probe: Probe, runtime: OwnRuntime) -> Run:
     """Return the arguments with which a probe succeeds only if it has too much memory."""
     code = [*probe.code, *trap_unless_larger(PAGES)]
-    return Run(runtime.convention.applied(probe.module, code), SHORT_MS, probe)
+    opcodes = {opcode for body in probe.module.bodies for opcode, *_ in body.code}
+    # On a busy machine, a short time would end a module before it has reached its memory limit.
+    milliseconds = runtime.short_ms if opcodes & _REPEATING else AMPLE_MS
+    return Run(runtime.convention.applied(probe.module, code), milliseconds, probe)
 
 
 def _require_failure(probe: Probe, runtime: OwnRuntime) -> Run:
     run = run_of(probe, runtime)
     if not _succeeds(run, probe, runtime):
         return run
-    doomed = Run(runtime.convention.applied(probe.module, [*probe.code, TRAP]), SHORT_MS, probe)
+    doomed = run._replace(module=runtime.convention.applied(probe.module, [*probe.code, TRAP]))
     REPORTS_TRAPS.count()
     if _succeeds(doomed, probe, runtime):
         expected = "an error, as the entry point ends with a trap"
@@ -138,7 +141,7 @@ def _succeeds(run: Run, probe: Probe, runtime: OwnRuntime) -> bool:
             return runtime.succeeds(run.module, run.milliseconds)
     except Overrun:
         summary = f"a module outlasts its time limit {probe.stage}"
-        raise _broken(TIME_LIMIT, summary, f"an error soon after {SHORT_MS} ms") from None
+        raise _broken(TIME_LIMIT, summary, f"an error soon after {run.milliseconds} ms") from None
     except ProgramCrash as crash:
         if crash.cause is not Cause.MEMORY:
             raise

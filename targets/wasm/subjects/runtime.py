@@ -15,17 +15,22 @@ from fuzzfarm.targets.toolkit.kinds import Described
 from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.targets.toolkit.program.glue import generated
 from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.wasm.inputs.module import Module
 from fuzzfarm.targets.wasm.subjects import conventions
 from fuzzfarm.targets.wasm.subjects.program import INTERFACES, RUN
 
 SHAPE: Final = "run(module, milliseconds, memory_bytes)"
 MEMORY_BYTES: Final = 16 << 20
-AMPLE_MS: Final = 30_000
+AMPLE_MS: Final = 10_000
 """The time limit of a module that has to finish, even on a busy machine."""
+SHORT_MS: Final = 50
+"""The time limit of a module that may never end."""
 NOT_A_RUNTIME: Final = (
     f"a loader runs no module, so add a function {SHAPE} as a second subject, or use "
     "`fuzz new wasm --language NAME --operation run`"
 )
+_WHOLE_SECOND_MS: Final = 1000
+_ATTEMPTS: Final = 3
 NOT_A_LOADER: Final = "it runs modules, which only the check limits tests"
 
 
@@ -35,6 +40,10 @@ class OwnRuntime:
     def __init__(self, sampler: Sampler) -> None:
         self.code = sampler.code
         self.convention = conventions.learned(sampler, lambda data: self.succeeds(data, AMPLE_MS))
+        # A runtime that cannot even start within the limit would pass without running anything.
+        empty = self.convention.applied(Module(), [])
+        is_quick = any(self.succeeds(empty, SHORT_MS) for _ in range(_ATTEMPTS))
+        self.short_ms = SHORT_MS if is_quick else _WHOLE_SECOND_MS
 
     def succeeds(self, data: bytes, milliseconds: int) -> bool:
         """Return whether the runtime runs a module to its end."""
