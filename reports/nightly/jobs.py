@@ -34,6 +34,8 @@ MINUTES: Final = 5.0
 """Default time budget of a fuzzing job, in minutes."""
 TABLE: Final = "tool.fuzzfarm.nightly"
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9_.]+")
+_SUITE_MINUTES: Final = 45
+"""The time that a suite may take, which has no budget."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -77,9 +79,8 @@ class NightlyJob:
     @property
     def timeout_minutes(self) -> int:
         """The CI timeout of the job in minutes, which leaves time for set-up."""
-        return (
-            60 if self.minutes is None else int(self.minutes) + margin_minutes(builds=self.builds)
-        )
+        minutes = _SUITE_MINUTES if self.minutes is None else int(self.minutes)
+        return minutes + margin_minutes(builds=self.builds)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -208,7 +209,10 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[NightlyJ
             if item.check.needs_full_name:
                 goals = tuple(item.check.goals().items())
                 selection = item.name if pattern.subject else f"{target}:{item.check_name}"
-                yield NightlyJob(_named(selection), (selection,), None, _needs([item]), goals)
+                builds = bool(builder.own_build(item))
+                yield NightlyJob(
+                    _named(selection), (selection,), None, _needs([item]), goals, builds=builds
+                )
 
 
 def _needs(items: Sequence[Selected]) -> tuple[str, ...]:

@@ -110,9 +110,10 @@ def test_a_native_job_has_time_for_its_build(server):
 def test_only_a_program_with_a_build_gets_time_for_it(server):
     write(server, PROGRAM)
     planned = jobs.plan(discover(), jobs.NightlySettings(("sql", "path"), minutes=10))
-    assert [job.timeout_minutes for job in planned] == [10 + 15 + 60, 10 + 15]
+    assert planned[1].text == "sql:throughput"
+    assert [job.timeout_minutes for job in planned] == [10 + 15 + 60, 45 + 15 + 60, 10 + 15]
     selected = [native.contents(read({"FUZZFARM_SELECT": job.text})) for job in planned]
-    assert [code.builds for code in selected] == [True, False]
+    assert [code.builds for code in selected] == [True, True, False]
 
 
 def test_cargo_builds_a_program_where_its_command_expects_it(server, tmp_path):
