@@ -108,7 +108,7 @@ def test_a_native_job_has_time_for_its_build(server):
 
 
 def test_only_a_program_with_a_build_gets_time_for_it(server):
-    write(server, PROGRAM)
+    write(server, {"pyproject.toml": PROGRAMS.replace('sql" }', 'sql", min-rate = 1000 }')})
     planned = jobs.plan(discover(), jobs.NightlySettings(("sql", "path"), minutes=10))
     assert planned[1].text == "sql:throughput"
     assert [job.timeout_minutes for job in planned] == [10 + 15 + 60, 45 + 15 + 60, 10 + 15]

@@ -86,7 +86,7 @@ def _described(subject: Subject, argument: str) -> Subject:
         requires=function.requires,
         describe=None,
         described=facts,
-        by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
+        by_name=_by_name(subject, declared, entry),
     )
 
 
@@ -140,12 +140,20 @@ def _of_program(
         summary=f"the target {target} on the program {program.name}",
         describe=None,
         described=facts,
-        by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
+        by_name=_by_name(subject, declared, settings),
         without_checks={
             key: f"only Python code can be tested for {key}"
             for key in features.only_for_python(declared)
         },
     )
+
+
+def _by_name(subject: Subject, declared: object, settings: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the checks that neither a feature nor a threshold has switched on."""
+    thresholds = getattr(sys.modules[type(declared).__module__], "THRESHOLDS", {})
+    wanted = {check for key, check in thresholds.items() if key in settings}
+    wanted |= {check for check in subject.by_name if getattr(declared, check, False)}
+    return tuple(check for check in subject.by_name if check not in wanted)
 
 
 def _declarations(

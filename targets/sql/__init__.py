@@ -97,7 +97,10 @@ TARGET = Target(
             inputs=STATEMENTS,
         ),
         CODE: code_subject(
-            "sql", "your normalizer: normalize(str)", ("idempotent", "linear"), has_examples=True
+            "sql",
+            "your normalizer: normalize(str)",
+            ("idempotent", "linear", "throughput"),
+            has_examples=True,
         ),
     },
     checks={

@@ -75,8 +75,8 @@ IMPLIED_BY: Final = {
     "distinguishes:comparisons": "keeps-names",
 }
 """The broad promise that includes a narrow one."""
-THRESHOLDS: Final = ("min_rate",)
-"""The numbers that a subject's entry may set for a suite. They switch on no rule of a run."""
+THRESHOLDS: Final = {"min_rate": "throughput"}
+"""The numbers that a subject's entry may set, each with the suite that it adds to the nights."""
 Digest = Callable[[str], str | None]
 
 
