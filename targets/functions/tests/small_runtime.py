@@ -173,6 +173,8 @@ class Runtime(Minimal):
 
     def remove(self, name):
         self._get(name)
+        if BUG == "removes-nothing":
+            return
         for other in [*self._functions]:
             if other == name or (BUG == "removes-prefix" and other.startswith(name)):
                 del self._functions[other]

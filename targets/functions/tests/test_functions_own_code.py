@@ -15,7 +15,8 @@ from fuzzfarm.targets.wasm.checks import rules as wasm_rules
 OF_FUNCTIONS = {
     "accepts-anything": rules.VALIDATES,
     "stale-module": rules.INVOKES,
-    "removes-prefix": rules.REGISTRY,
+    "removes-prefix": rules.LISTS,
+    "removes-nothing": rules.REGISTRY,
     "list-omits-last": rules.LISTS,
     "wrong-hash": rules.HASHES,
     "disabled-runs": rules.DISABLES,
