@@ -84,7 +84,7 @@ class Trait(enum.StrEnum):
     """The abilities of a runtime that samples show, and that it must keep."""
 
     UNIQUE_NAMES = "unique-names"
-    """It rejects a name that is taken, instead of replacing the function."""
+    """The runtime rejects a name that is taken, instead of replacing the function."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

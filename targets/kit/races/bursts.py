@@ -93,7 +93,7 @@ class Batches:
     """The player of one program's bursts, which learns how many objects a batch can have."""
 
     most: int = MOST_OBJECTS
-    """It is 1 if the objects get in each other's way, as those with a global table do."""
+    """The largest batch size, which is 1 if the objects share state, such as a global table."""
     size: int = 2
 
     def play(self, burst: Burst, size: int, order: Sequence[int] = ()) -> dict[History, int]:

@@ -84,7 +84,7 @@ def _reduced(failed: FailedCase, attempt: Attempt) -> tuple[Story, BaseException
     def play(steps: Sequence[Any], _conversation: Conversation) -> None:
         try:
             run(failed, steps)
-        except Exception as error:
+        except Exception as error:  # any failure is recorded with its commands, and raised again
             if isinstance(latest := attempts.latest(), Attempt):
                 outcomes[tuple(steps)] = [*latest.story()], error
             raise

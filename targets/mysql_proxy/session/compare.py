@@ -26,7 +26,7 @@ class Extent(enum.Enum):
     """The part of a reply that differs."""
 
     WHOLE = enum.auto()
-    """Its outcome or shape. The two sessions can then no longer be compared."""
+    """The reply's outcome or shape, after which the two sessions cannot be compared."""
     VALUE = enum.auto()
     """One cell, whose column names the state that is wrong."""
     DETAIL = enum.auto()

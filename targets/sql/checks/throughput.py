@@ -40,7 +40,7 @@ MOST_S: Final = 60.0
 MOST_PIPE_S: Final = 100e-6
 """The most time of a call that a program's end of the pipe can excuse."""
 MOST_NATIVE_PIPE_S: Final = 30e-6
-"""The same in Rust and C, whose optimized glue takes less than 10 µs."""
+"""The pipe's allowance in Rust and C, whose optimized glue takes less than 10 µs."""
 FACTOR: Final = 16
 MOST_RATIO: Final = 5.0
 """The limit for the time of a byte in a text that is `FACTOR` times as long. Quadratic is 16."""

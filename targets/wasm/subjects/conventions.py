@@ -91,6 +91,7 @@ def learned(sampler: Sampler, succeeds: Callable[[bytes], bool]) -> Convention:
         for shape in (PREFIX + name for name in _USUAL_NAMES):
             convention = parsed(shape)
             empty, trapping = (convention.applied(Module(), code) for code in ([], [TRAP]))
+            # mypy cannot infer the type of a lambda that has a default argument.
             outcomes.append(sampler.attempt(lambda data=empty: succeeds(data), shape=shape))  # type: ignore[misc]
             if outcomes[-1] is True and not succeeds(trapping):
                 yield shape, convention
