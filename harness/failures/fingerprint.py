@@ -73,8 +73,8 @@ Older crash IDs stay valid as aliases, so the differences between the versions m
   and PHP, and names an error in a database driver by the code that sent the query.
 - Version 11 names a failure in a helper of tests by the test that called it.
 - Version 12 names the end of a process by the compiled function that the farm called.
-- Version 13 takes only those words of a raised message that the code contains, and knows the former
-  keys of violations.
+- Version 13 takes only those words of a raised message that the code contains, knows the former
+  keys of violations, and names the silent death of a server by the check's step.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""

@@ -73,6 +73,9 @@ def of_output(error: ServerFailure) -> Failure:
         is_signal = error.code is not None and error.code < 0
         trace = None if is_signal else last_trace(output)
         found = trace or (found if found and found.tool != TOOL else _last_words(error, output))
+    if error.step and found.tool == TOOL and is_unnamed(found) and not _has_fatal_line(output):
+        line = f"{error.step}: {found.about}" if found.about else error.step
+        found = dataclasses.replace(found, about=line, message=line)
     found = blamed(found) if found.tool else _with_own_code(found, attribution_of(error).packages)
     return dataclasses.replace(found, former=fingerprint(before, (), 9))
 
@@ -105,6 +108,10 @@ def _own_report(output: str) -> Failure | None:
     if "Sanitizer" not in output and (found := _FAULT.search(output)):
         return report.failure(TOOL, cause_of(-int(found[1])), f"at {found[2]}", (), found[2])
     return None
+
+
+def _has_fatal_line(output: str) -> bool:
+    return bool(server_output.of(_OF_WRAPPER.sub("", output), only_fatal=True))
 
 
 def _last_words(error: ServerFailure, output: str) -> Failure:

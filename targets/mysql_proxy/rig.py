@@ -118,6 +118,7 @@ class Rig(Running):
             if isinstance(error, ServerFailure):
                 error.facts = failures.Evidence(ALIVE)
                 failures.with_evidence(error, self.transcript)
+                error.step = self.place
             self.close()
             raise
 
@@ -153,7 +154,10 @@ class Rig(Running):
                 with watching:  # the report of a proxy that has died replaces the error
                     raise named from None
             except ServerFailure as death:
-                death.facts = dataclasses.replace(failures.evidence_of(named), expected=ALIVE)
+                evidence = failures.evidence_of(named)
+                death.facts = dataclasses.replace(evidence, expected=ALIVE)
+                step = evidence.blamed.step if evidence.blamed else ""
+                death.step = f"{self.place}: {step}" if step else self.place
                 raise
             finally:
                 self.close()  # any connection may be in the middle of a command

@@ -111,13 +111,14 @@ def at_step(error: Violation, step: str) -> Violation:
 
 
 @contextlib.contextmanager
-def naming_hangs(step: str) -> Iterator[None]:
-    """Add the step to a hang that the launcher has seen. A report names any other failure."""
+def naming_failures(step: str) -> Iterator[None]:
+    """Add the step to a hang or a death that the launcher has seen."""
     try:
         yield
     except ServerFailure as failure:
         if failure.summary == HUNG:
             raise at_step(failure, step) from None
+        failure.step = failure.step or step
         raise
 
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.checks.sending import CommandServer
-from fuzzfarm.targets.kv.checks.wording import at_step, naming_hangs, violation
+from fuzzfarm.targets.kv.checks.wording import at_step, naming_failures, violation
 from fuzzfarm.targets.kv.inputs import commands, supported_commands
 from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
@@ -241,7 +241,7 @@ def watching(*servers: CommandServer, step: str = "kv") -> Iterator[None]:
     The last server is the subject. `step` names the check and the command, for a failure that no
     report of the server names. Raise Undecided if a server was only slow, or was disturbed.
     """
-    with naming_hangs(step), reporting(servers[-1]):
+    with naming_failures(step), reporting(servers[-1]):
         try:
             yield
         except (Closed, Hung, Malformed, ConnectionError) as error:

@@ -1,7 +1,8 @@
 """A server with a thread for each client. Run it as `flawed_server.py PORT [OPTION=VALUE...]`.
 
-It is correct without options. `races`, `closes`, `spins` and `dies` each list the commands that do
-so. `clients` and `bytes` are limits, and `excess` and `full` choose what happens at them.
+It is correct without options. `races`, `closes`, `spins`, `dies` and `exits` (silently) each list
+the commands that do so. `clients` and `bytes` are limits, and `excess` and `full` choose what
+happens at them.
 """
 
 import contextlib
@@ -108,6 +109,8 @@ class Handler(socketserver.StreamRequestHandler):
                 return
             if has("dies", name) and words[1] in VALUES:
                 print(f"fatal: {name} has failed", file=sys.stderr, flush=True)
+                os._exit(7)
+            if has("exits", name):
                 os._exit(7)
             with LOCK:
                 while has("spins", name):

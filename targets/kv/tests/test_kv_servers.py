@@ -27,6 +27,7 @@ from fuzzfarm.targets.tests.broken_servers import starter
 from fuzzfarm.targets.toolkit import attempts, faults, notes, remarks, resource, scenario
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.same_failure import error_of
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire import dialogs
@@ -168,6 +169,28 @@ def test_each_command_that_loses_the_connection_is_a_crash_with_the_old_id_as_al
         for name in ("getset", "setnx")
     ]
     assert all("v2|exception|IndexError|talk._parse|raise" in old for old in found.values())
+
+
+@pytest.mark.parametrize("check", ["agree", "machine"])
+def test_a_silent_death_names_its_command_and_keeps_the_old_id(open_pair, check):
+    pair = open_pair("exits=GETSET,SETNX")
+    found = {}
+    for name in (b"GETSET", b"SETNX"):
+        if check == "agree":
+            error = error_of(agree.check, b"SET s 1\n%b s 2\nGET s\n" % name, pair)
+        else:
+            error = error_of(machine(pair)().do, (name, b"a", b"1"))
+        failure = failure_of(error)
+        found[fingerprint.fingerprint(failure, ())] = fingerprint.former(failure, ())
+
+    assert [*found] == [f"v2|death|exit 7|-|{check}: {name}" for name in ("GETSET", "SETNX")]
+    assert all("v2|death|exit 7|-" in old for old in found.values())
+
+
+def test_a_fatal_line_names_a_death_without_its_command(open_pair):
+    error = error_of(agree.check, b"SET s 1\nGETSET s 2\n", open_pair("dies=GETSET"))
+
+    assert fingerprint.fingerprint(failure_of(error), ()) == "v2|death|exit 7|-|GETSET has failed"
 
 
 def test_a_hang_names_its_command_and_keeps_the_old_id(open_pair, monkeypatch):

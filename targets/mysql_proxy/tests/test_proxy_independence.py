@@ -9,6 +9,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.workers.servers import failure_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.mysql_proxy import (
@@ -85,6 +86,16 @@ def test_a_failure_names_its_check_and_step_and_keeps_its_alias(relay, impatient
         " at UPDATE in integration: queries",
     ]
     assert {error.former_key for error in errors} == {former}
+
+
+def test_a_silent_death_names_its_check_and_step(relay):
+    rig = relay(aborts=["SAVEPOINT", "UPDATE"])
+    errors = [play(rig, send("SAVEPOINT s")), play(rig, send(statements.WRITES[0]))]
+
+    assert [failure_of(error).about for error in errors] == [
+        "session: SAVEPOINT",
+        "session: UPDATE",
+    ]
 
 
 def test_a_scenario_asserts_routing_despite_other_bugs(relay):

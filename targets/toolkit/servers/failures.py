@@ -38,6 +38,8 @@ class ServerFailure(Violation):
         super().__init__(oracle, key=key)
         self.code = code
         self.output = output
+        self.step = ""
+        """The check and its step, which name the failure if the server's output does not."""
         self.has_survived = False
         """Whether the server keeps running, with the data of all earlier inputs."""
         if output:

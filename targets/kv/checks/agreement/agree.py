@@ -32,9 +32,10 @@ from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.servers import reports
 from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
-from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Malformed
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed
 
 AGAIN: Final = 2
 """The number of replays in which a difference must repeat."""
@@ -152,13 +153,18 @@ def _compare(
     try:
         _confirm(data, match)
     except ServerFailure as failure:
-        if failure.summary != HUNG or not isinstance(subject, Private):
+        is_silent_death = failure.code is not None and not reports.shows_bug(failure.output)
+        if not isinstance(subject, Private) or not (failure.summary == HUNG or is_silent_death):
             raise
         command = ""
-        with contextlib.suppress(Closed, Malformed):  # another bug has come first
-            command = match.hanging_command()
         subject.stop()
-        raise at_step(failure, f"agree: {command}" if command else "agree") from None
+        with contextlib.suppress(Closed, Hung, Malformed):  # another bug has come first
+            command = match.unanswered_command(Closed if is_silent_death else Hung)
+        subject.stop()
+        failure.step = f"agree: {command}" if command else "agree"
+        if is_silent_death:
+            raise
+        raise at_step(failure, failure.step) from None
 
 
 def _confirm(data: bytes, match: Match) -> None:

@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.checks.stress import (
 )
 from fuzzfarm.targets.kv.checks.stress.expiry import ends
 from fuzzfarm.targets.kv.checks.stress.storm import storm
-from fuzzfarm.targets.kv.checks.wording import naming_hangs
+from fuzzfarm.targets.kv.checks.wording import naming_failures
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
 from fuzzfarm.targets.kv.subjects.python_client import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watching
@@ -48,7 +48,7 @@ def check(data: bytes, pair: Pair | Own) -> str:
         return _run(name, pair, scale)
     try:
         # A death explains a lost connection or a wrong reply.
-        with naming_hangs(f"stress: {name}"), server.reporter.watch():
+        with naming_failures(f"stress: {name}"), server.reporter.watch():
             return _run(name, pair, scale)
     except ServerFailure:
         server.stop()

@@ -18,7 +18,7 @@ from fuzzfarm.targets.kv.checks.exchanges import Attempt, Exchange, Facts, Missi
 from fuzzfarm.targets.kv.checks.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.checks.wire.requests import LOGIN, LOST, PARTIAL, WHOLE, ParsedRequests
 from fuzzfarm.targets.kv.checks.wire.server import Attacked
-from fuzzfarm.targets.kv.checks.wording import at_step, naming_hangs, violation
+from fuzzfarm.targets.kv.checks.wording import at_step, naming_failures, violation
 from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
@@ -100,7 +100,7 @@ def check(data: bytes, subject: Pair) -> None:
         return
     attempts.record(Attempt(lambda: dialog, lambda: _story(steps)))
     try:
-        with naming_hangs(_step_of(clients)), server.watch():
+        with naming_failures(_step_of(clients)), server.watch():
             server.begin()
             if server.shared is None:
                 _play(server, steps, clients)
