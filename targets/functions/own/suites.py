@@ -74,7 +74,10 @@ def _concurrent(session: _Session, scale: float) -> tuple[bool, str]:
     count = math.ceil(1000 * scale)
     words = [f"caller{number}." for number in range(count)]
     began_s = time.monotonic()
-    results = _at_once(session, [json.dumps({"text": word}) for word in words])
+    try:
+        results = _at_once(session, [json.dumps({"text": word}) for word in words])
+    except Overrun:
+        return False, f"{count:,} calls are still running after {time.monotonic() - began_s:.0f} s"
     took_s = time.monotonic() - began_s
     failures = [result for result in results if isinstance(result, Failure)]
     if failures:

@@ -154,3 +154,12 @@ def test_a_loop_that_goes_on_after_its_timeout_fails_the_scenario(monkeypatch):
 def test_a_runtime_with_whole_seconds_is_tested_with_those(monkeypatch):
     monkeypatch.setattr(small_runtime, "BUG", "timeout-succeeds")
     assert own_code.breaks("wasm", run_for_seconds, "", wasm_rules.REPORTS_TRAPS)
+
+
+def run_for_long(module, milliseconds, memory_bytes):
+    return milliseconds >= 5000 and run(module, milliseconds, memory_bytes)
+
+
+def test_a_runtime_that_rejects_every_short_limit_does_not_pass():
+    with pytest.raises(FarmError, match="its time limit cannot be tested"):
+        own_code.jobs("wasm", run_for_long)

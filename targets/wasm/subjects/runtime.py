@@ -9,6 +9,7 @@ from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.kinds import Described
@@ -40,10 +41,18 @@ class OwnRuntime:
     def __init__(self, sampler: Sampler) -> None:
         self.code = sampler.code
         self.convention = conventions.learned(sampler, lambda data: self.succeeds(data, AMPLE_MS))
-        # A runtime that cannot even start within the limit would pass without running anything.
+        self.short_ms = self._shortest_limit_ms()
+
+    def _shortest_limit_ms(self) -> int:
+        """Return a time in which an empty module runs. With less, every loop would pass unrun."""
         empty = self.convention.applied(Module(), [])
-        is_quick = any(self.succeeds(empty, SHORT_MS) for _ in range(_ATTEMPTS))
-        self.short_ms = SHORT_MS if is_quick else _WHOLE_SECOND_MS
+        for milliseconds in (SHORT_MS, _WHOLE_SECOND_MS):
+            if any(self.succeeds(empty, milliseconds) for _ in range(_ATTEMPTS)):
+                return milliseconds
+        raise FarmError(
+            f"{self.code.name} does not run an empty module within {_WHOLE_SECOND_MS} ms, so its "
+            "time limit cannot be tested: let it accept that limit"
+        )
 
     def succeeds(self, data: bytes, milliseconds: int) -> bool:
         """Return whether the runtime runs a module to its end."""
