@@ -48,7 +48,8 @@ def demonstrated_traits(crash: Crash) -> Iterator[Trait]:
     elif failure.type in _CONVERSIONS and demonstration.input_class is InputClass.MALFORMED:
         yield Trait(Basis.CONVERSION, (), "convert malformed input without a guard")
     elif needs and crash.kind != "oracle":
-        yield Trait(Basis.NEEDS, (failure.type, needs), f"raise {failure.type}, and need {needs}")
+        verb = "end with" if failure.server and crash.kind == "death" else "raise"
+        yield Trait(Basis.NEEDS, (failure.type, needs), f"{verb} {failure.type}, and need {needs}")
 
 
 def same_demonstration(crashes: Sequence[Crash]) -> Iterator[Clue]:

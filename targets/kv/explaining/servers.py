@@ -24,6 +24,7 @@ from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.toolkit import attempts, notes
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.resp_client import Malformed
 
@@ -53,7 +54,7 @@ def explain(failed: FailedCase) -> Explanation:
         story = failed.facts.story
     elif isinstance(failed.attempt, Attempt) and failed.check in _PLAYERS:
         story, error = _reduced(failed, failed.attempt)
-    conversation = Conversation(failed.subject.name, expected="a reply to each command")
+    conversation = Conversation(failed.subject.name, expected=exchanges.REPLIES)
     for item in story:
         if isinstance(item, str):
             conversation.comment(item)
@@ -69,6 +70,9 @@ def explain(failed: FailedCase) -> Explanation:
             needs = [facts.command]
         elif failed.check in ("agree", "machine"):
             needs = _needs(story, facts.expected)
+    if isinstance(error, ServerFailure) and story and failed.check != "wire":
+        # Restarts are slow, so the reduction may have left commands that do not matter.
+        needs = _needs(story if failed.check == "concurrent" else story[-1:], "")
     summary = _CHECK_NAME.sub("", failed.violation.summary) if failed.violation else ""
     return conversation.explanation(summary, needs)
 

@@ -177,7 +177,7 @@ def test_a_silent_death_names_its_command_and_keeps_the_old_id(open_pair, check)
     found = {}
     for name in (b"GETSET", b"SETNX"):
         if check == "agree":
-            error = error_of(agree.check, b"SET s 1\n%b s 2\nGET s\n" % name, pair)
+            error = error_of(agree.check, b"SET s 1\nAPPEND s 1\n%b s 2\nGET s\n" % name, pair)
         else:
             error = error_of(machine(pair)().do, (name, b"a", b"1"))
         failure = failure_of(error)
@@ -342,6 +342,18 @@ def test_every_output_shows_the_same_commands(tmp_path):
     verbose = farm.triage("show", crash, "--verbose").stdout
     assert "state.talk(" in verbose
     assert not re.search(r"Draw \d", verbose + json.dumps(farm.crashes))
+
+
+def test_silent_deaths_are_grouped_by_their_commands(tmp_path):
+    farm = project_with(tmp_path, ["exits=GETSET,SETNX"])
+    farm.hunt("run", "kv:machine@mine", "--jobs", "1", crashes=2)
+    farm.fuzz("run", "kv:bursts@mine", "--jobs", "1", "--scale", "0.05")
+
+    listed = " ".join(farm.triage("list").stdout.split())
+
+    assert len(farm.crashes) == 4
+    for name in ("GETSET", "SETNX"):
+        assert f"end with exit 7, and need {name}" in listed
 
 
 def test_the_gate_stops_a_new_race_although_another_is_open(tmp_path):

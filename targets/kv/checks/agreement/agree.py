@@ -91,9 +91,17 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
     for subject in _subject_servers(pair, data, short=short, waits=waits):
         began_s = time.monotonic()
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
+        match = None
         try:
             with tidy, watched(pair.judge, subject, step="agree"):
-                _compare(data, steps, pair, subject, short=short and subject is pair.networked)
+                is_short = short and subject is pair.networked
+                match = _match_of(data, steps, pair, subject, short=is_short)
+                _compare(data, match)
+        except ServerFailure as failure:
+            # A death may be noticed only after the comparison has ended for another reason.
+            if match and failure.code is not None and not reports.shows_bug(failure.output):
+                failure.step = _failing_step(match, Closed)
+            raise
         finally:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
 
@@ -128,14 +136,14 @@ def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> li
     return [pair.networked if short and not zlib.crc32(data) % RARELY else pair.subject]
 
 
-def _compare(
+def _match_of(
     data: bytes,
     steps: Sequence[Step | SendableStep],
     pair: Pair,
     subject: CommandServer,
     *,
     short: bool,
-) -> None:
+) -> Match:
     prefix, load_bytes = b"", 0
     if is_confined(subject):
         steps, load_bytes = confine(steps, pair.judge)
@@ -150,21 +158,26 @@ def _compare(
     note(how, lambda: dialog.write(sent()))
     match = Match(steps, pair, subject, short, prefix, passed_over(data))
     attempts.record(Attempt(lambda: sent()[: match.end], match.story))
+    return match
+
+
+def _compare(data: bytes, match: Match) -> None:
     try:
         _confirm(data, match)
     except ServerFailure as failure:
-        is_silent_death = failure.code is not None and not reports.shows_bug(failure.output)
-        if not isinstance(subject, Private) or not (failure.summary == HUNG or is_silent_death):
+        if failure.summary != HUNG or not isinstance(match.subject, Private):
             raise
-        command = ""
-        subject.stop()
+        raise at_step(failure, _failing_step(match, Hung)) from None
+
+
+def _failing_step(match: Match, error: type[Exception]) -> str:
+    """Return the name of the check, with the command that ends with `error` on a new server."""
+    command = ""
+    if isinstance(match.subject, Private):
         with contextlib.suppress(Closed, Hung, Malformed):  # another bug has come first
-            command = match.unanswered_command(Closed if is_silent_death else Hung)
-        subject.stop()
-        failure.step = f"agree: {command}" if command else "agree"
-        if is_silent_death:
-            raise
-        raise at_step(failure, failure.step) from None
+            command = match.unanswered_command(error)
+        match.subject.stop()
+    return f"agree: {command}" if command else "agree"
 
 
 def _confirm(data: bytes, match: Match) -> None:

@@ -20,7 +20,7 @@ from detangle import lin
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.concurrent import history
 from fuzzfarm.targets.kv.checks.concurrent.burst_table import BURSTS, Burst
-from fuzzfarm.targets.kv.checks.exchanges import Exchange, Facts, Words, shown
+from fuzzfarm.targets.kv.checks.exchanges import REPLIES, Exchange, Facts, Words, shown
 from fuzzfarm.targets.kv.checks.machine.keys import Keys
 from fuzzfarm.targets.kv.checks.machine.model import answer
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watching
@@ -86,7 +86,10 @@ def _watched(server: Private | Shared, burst: Burst, talks: list[Talk]) -> Itera
     try:
         with watching(server, step=f"bursts: {burst.name}"):
             yield
-    except Violation:
+    except Violation as violation:
+        if violation.facts is None:
+            command = _for_key(_numbered(burst.command.partition("=")[0], 1), b"k")
+            violation.facts = Facts(REPLIES, [Exchange(command)])
         _close(talks)  # the failure may have left replies unread, or ended the server
         raise
 
