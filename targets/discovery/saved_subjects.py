@@ -192,7 +192,9 @@ class _Entries:
     def add(self, code: str | dict[str, object]) -> int:
         """Add an entry without declarations, and return its index. A program's is a table."""
         index = len(self._items)
-        if isinstance(code, dict) and not self.subjects and not self.document.layout.at(_SUBJECTS):
+        layout = self.document.layout
+        has_table = layout.at(_SUBJECTS) or layout.members(_SUBJECTS)
+        if isinstance(code, dict) and self.target not in self.subjects and not has_table:
             # A program's entry is too long for a line, and would leave an empty table behind.
             for key, value in code.items():
                 self.document.add(self._path, key, value)

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from fuzzfarm.targets.discovery import default_subjects
-from fuzzfarm.targets.discovery.saved_subjects import Saved, require_writable, save
+from fuzzfarm.targets.discovery.saved_subjects import Saved, add_program, require_writable, save
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.toml_editing import files
 from fuzzfarm.targets.support.toml_editing.document import Document
@@ -144,3 +144,12 @@ def test_a_read_only_file_is_not_replaced(file, monkeypatch):
     for attempt in (require_writable, lambda: save("sql", "m:f", {})):
         with pytest.raises(FarmError, match="make it writable"):
             attempt()
+
+
+def test_programs_leave_no_empty_table(file):
+    for target in ("sql", "resp"):
+        add_program(file, target, {"command": [f"bin/{target}"], "build": "make " * 30})
+
+    headers = re.findall(r"(?m)^\[.*", file.read_text())
+
+    assert headers == ["[tool.fuzzfarm.subjects.sql]", "[tool.fuzzfarm.subjects.resp]"]
