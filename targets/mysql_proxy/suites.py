@@ -11,6 +11,7 @@ from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import remarks, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 
@@ -29,9 +30,14 @@ def run(rig: Rig, pool: int, parts: Iterable[Part]) -> str:
     """Run each part with new clients and tables, and return the measurements of all."""
     results = []
     try:
-        for part in parts:
-            with scenario.separately():
+        for number, part in enumerate(parts, 1):
+            try:
                 results.append(_run_part(rig, pool, part))
+            except Violation as failure:
+                # All deaths have one key, so only their parts tell them apart.
+                name = f"part {number}" if isinstance(failure, ServerFailure) else ""
+                with scenario.separately(name):
+                    raise
     finally:
         rig.close()  # a replay has a new proxy, so the next scenario needs one too
     return "; ".join(filter(None, dict.fromkeys(results)))
@@ -50,7 +56,6 @@ def _run_part(rig: Rig, pool: int, part: Part) -> str:
         except Undecided as nothing:
             remarks.remark(str(nothing))  # the second attempt decides the result
         except Violation as failure:
-            failure.is_separable = True  # even after a death, the next part has a new proxy
             failure.facts = dataclasses.replace(evidence_of(failure), cause=part.cause)
             raise
     raise MissingError("MariaDB was killed or frozen twice in one scenario; find what stops it")

@@ -98,6 +98,17 @@ def test_a_silent_death_names_its_check_and_step(relay):
     ]
 
 
+def test_one_death_in_a_scenario_hides_no_other(relay):
+    rig = relay(aborts=["DROP TABLE IF", "SELECT nothing"])
+    with scenario.collecting(b"queries 0.001") as found:
+        integration.check(b"queries 0.001", rig)
+
+    steps = [error.step for error in found.values()]
+    replayed = [error_of(scenario.selecting(integration.check), data, rig).step for data in found]
+
+    assert steps == replayed == ["integration: queries: DROP", "integration: queries: SELECT"]
+
+
 def test_a_scenario_asserts_routing_despite_other_bugs(relay):
     # This proxy drops prepared writes, and splits plain reads only in appearance.
     rewrites = {"SELECT @@server_id FROM": "SELECT 2           FROM"}
