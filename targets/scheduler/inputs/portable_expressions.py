@@ -116,7 +116,7 @@ def _is_portable(term: str, field: str, features: Features) -> bool:
         return "names" in features.syntax
     if field == "weekday" and re.fullmatch("([1-6]-)?7", term):
         return "sunday-7" in features.syntax and features.weekday_zero == "sunday"
-    found = _TERM.fullmatch(term.replace("*/", f"{low}-{high}/"))
+    found = _TERM.fullmatch(re.sub(r"^\*/", f"{low}-{high}/", term))
     if found is None:
         return False
     first, last, step = int(found[1]), int(found[2] or high), int(found[3] or 0)

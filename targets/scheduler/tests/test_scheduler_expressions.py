@@ -223,6 +223,14 @@ def test_the_portable_part_of_any_expression_has_a_meaning_and_a_date():
         assert portable_expressions.has_date(portable_expressions.schedule_of(part, features))
 
 
+def test_every_short_term_that_counts_as_portable_has_a_meaning():
+    features = Features(days="both", syntax=SYNTAX)
+    for length in range(1, 6):
+        for term in map("".join, itertools.product("02*/-,", repeat=length)):
+            part = portable_expressions.portable_part(f"{term} * * * {term}", features)
+            assert portable_expressions.has_date(portable_expressions.schedule_of(part, features))
+
+
 @pytest.mark.parametrize("data", [b"", b"cron 2\n", Probe("*", "Mars").encode(), b"\xff"])
 def test_another_format_is_ignored(data):
     assert error_of(data, samples.includes_start) is None
