@@ -6,6 +6,7 @@ import ast
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.kit import binding
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler
@@ -83,8 +84,9 @@ def _defines_runtime(described: Described) -> bool:
     if program := program_settings.in_record(described.settings):
         return generated.offered(program, INTERFACES) == RUN.name
     folders = locating.search_folders(described.folders)
-    module = locating.find(described.settings["module"], folders)
-    name, *methods = described.settings["qualname"].split(".")
+    settings = FunctionSettings.of(described.settings)
+    module = locating.find(settings.module, folders)
+    name, *methods = settings.qualname.split(".")
     definition = module and Sources(folders).lookup(module, name)
     node = definition.node if definition else None
     for method in methods:

@@ -5,10 +5,12 @@ import itertools
 
 import pytest
 
+from fuzzfarm.targets.functions.tests.test_functions_own_code import OF_LIMITS
 from fuzzfarm.targets.tests.own_code import breaks, failures, finds, jobs, rules_of
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.wasm import TARGET
+from fuzzfarm.targets.wasm.checks.rules import TIME_LIMIT
 from fuzzfarm.targets.wasm.inputs.module import MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
 from fuzzfarm.targets.wasm.reference.loader import Loader
@@ -96,8 +98,9 @@ RULES = {rule.name: rule for rule in rules_of("wasm")}
 
 
 def test_every_rule_has_a_wrong_loader():
-    """The gate's tests cover the rule that needs two versions."""
-    assert {name for name, _, _ in WRONG} == set(RULES) - {ACCEPTS_VALID_INPUT.name}
+    """The gate's tests cover the rule that needs two versions, and a program the time limit."""
+    elsewhere = {rule.name for rule in (ACCEPTS_VALID_INPUT, TIME_LIMIT, *OF_LIMITS.values())}
+    assert {name for name, _, _ in WRONG} == set(RULES) - elsewhere
 
 
 @pytest.mark.parametrize(("name", "code", "declarations"), WRONG)
