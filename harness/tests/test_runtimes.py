@@ -73,6 +73,15 @@ def test_the_suites_run_on_a_program(farm):
     assert (done.code, "it is still running" in done.stdout) == (1, True)
 
 
+def test_concurrent_calls_that_hang_miss_their_threshold(farm):
+    stalling = "call(name) {\n    this.calls = (this.calls ?? 0) + 1;\n    while (this.calls > 5);"
+    programs.replace(farm.project / "index.mjs", "call(name) {", stalling)
+    (farm.project / "input").write_text("concurrent 0.01")
+    done = farm.fuzz("replay", "input", "functions:stress")
+    assert done.code == 1, done.stdout + done.stderr
+    assert "10 calls are still running" in " ".join(done.stdout.split())
+
+
 @pytest.mark.parametrize("target", ["functions", "wasm"])
 def test_the_gate_stops_a_lost_limit_and_passes_a_comment(farm, target):
     programs.git(farm.project, "add", ".")

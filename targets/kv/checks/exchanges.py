@@ -13,7 +13,7 @@ from fuzzfarm.targets.kv.inputs.dialog import quoted
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 LONGEST_WORD: Final = 200
-REPLIES: Final = "a reply to each command"
+ALL_ANSWERED: Final = "a reply to each command"
 _BEGINNING: Final = 12
 _ESCAPE: Final = re.compile(r"\\x..|\\.")
 _LETTERS: Final = {r"\x0d": r"\r", r"\x0a": r"\n"}

@@ -54,7 +54,7 @@ def explain(failed: FailedCase) -> Explanation:
         story = failed.facts.story
     elif isinstance(failed.attempt, Attempt) and failed.check in _PLAYERS:
         story, error = _reduced(failed, failed.attempt)
-    conversation = Conversation(failed.subject.name, expected=exchanges.REPLIES)
+    conversation = Conversation(failed.subject.name, expected=exchanges.ALL_ANSWERED)
     for item in story:
         if isinstance(item, str):
             conversation.comment(item)

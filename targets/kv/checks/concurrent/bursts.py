@@ -20,7 +20,7 @@ from detangle import lin
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.concurrent import history
 from fuzzfarm.targets.kv.checks.concurrent.burst_table import BURSTS, Burst
-from fuzzfarm.targets.kv.checks.exchanges import REPLIES, Exchange, Facts, Words, shown
+from fuzzfarm.targets.kv.checks.exchanges import ALL_ANSWERED, Exchange, Facts, Words, shown
 from fuzzfarm.targets.kv.checks.machine.keys import Keys
 from fuzzfarm.targets.kv.checks.machine.model import answer
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watching
@@ -89,7 +89,7 @@ def _watched(server: Private | Shared, burst: Burst, talks: list[Talk]) -> Itera
     except Violation as violation:
         if violation.facts is None:
             command = _for_key(_numbered(burst.command.partition("=")[0], 1), b"k")
-            violation.facts = Facts(REPLIES, [Exchange(command)])
+            violation.facts = Facts(ALL_ANSWERED, [Exchange(command)])
         _close(talks)  # the failure may have left replies unread, or ended the server
         raise
 
