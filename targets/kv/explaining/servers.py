@@ -70,7 +70,7 @@ def explain(failed: FailedCase) -> Explanation:
             needs = [facts.command]
         elif failed.check in ("agree", "machine"):
             needs = _needs(story, facts.expected)
-    if isinstance(error, ServerFailure) and story and failed.check != "wire":
+    if isinstance(error, ServerFailure) and error.step and story and failed.check != "wire":
         # Restarts are slow, so the reduction may have left commands that do not matter.
         needs = _needs(story if failed.check == "concurrent" else story[-1:], "")
     summary = _CHECK_NAME.sub("", failed.violation.summary) if failed.violation else ""

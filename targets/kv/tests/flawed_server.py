@@ -1,8 +1,8 @@
 """A server with a thread for each client. Run it as `flawed_server.py PORT [OPTION=VALUE...]`.
 
-It is correct without options. `races`, `closes`, `spins`, `dies` and `exits` (silently) each list
-the commands that do so. `clients` and `bytes` are limits, and `excess` and `full` choose what
-happens at them.
+It is correct without options. `races`, `closes`, `spins`, `dies`, `exits` (silently) and
+`exits-later` each list the commands that do so. `clients` and `bytes` are limits, and `excess` and
+`full` choose what happens at them.
 """
 
 import contextlib
@@ -117,6 +117,8 @@ class Handler(socketserver.StreamRequestHandler):
                     pass
                 reply = answer(name, words[1:])
             self.wfile.write(b"?\r\n" if has("garbles", name) else reply)
+            if has("exits-later", name):
+                os._exit(7)
 
     def command(self):
         count = int(self.rfile.readline()[1:])

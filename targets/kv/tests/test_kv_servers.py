@@ -187,6 +187,23 @@ def test_a_silent_death_names_its_command_and_keeps_the_old_id(open_pair, check)
     assert all("v2|death|exit 7|-" in old for old in found.values())
 
 
+@pytest.mark.parametrize("check", ["agree", "machine"])
+def test_a_death_after_a_reply_is_not_blamed_on_the_next_command(open_pair, check):
+    pair = open_pair("exits-later=GETSET")
+
+    def play():
+        steps = machine(pair)()
+        for words in (b"SET a 1", b"GETSET a 2", b"SETNX a 3"):
+            steps.send_command(words.split())
+
+    if check == "agree":
+        error = error_of(agree.check, b"SET s 1\nGETSET s 2\nSETNX s 3\n", pair)
+    else:
+        error = error_of(play)
+
+    assert fingerprint.fingerprint(failure_of(error), ()) == "v2|death|exit 7|-"
+
+
 def test_a_fatal_line_names_a_death_without_its_command(open_pair):
     error = error_of(agree.check, b"SET s 1\nGETSET s 2\n", open_pair("dies=GETSET"))
 

@@ -12,6 +12,7 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kv.checks import deaths
 from fuzzfarm.targets.kv.checks.agreement.first_difference import Match, is_confined, is_users
 from fuzzfarm.targets.kv.checks.confirmed_differences import (
     FAMILIAR,
@@ -32,10 +33,9 @@ from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.servers import reports
 from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
-from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Malformed
 
 AGAIN: Final = 2
 """The number of replays in which a difference must repeat."""
@@ -99,8 +99,8 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
                 _compare(data, match)
         except ServerFailure as failure:
             # A death may be noticed only after the comparison has ended for another reason.
-            if match and failure.code is not None and not reports.shows_bug(failure.output):
-                failure.step = _failing_step(match, Closed)
+            if match and deaths.is_silent(failure):
+                failure.step = _deadly_step(match)
             raise
         finally:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
@@ -167,17 +167,26 @@ def _compare(data: bytes, match: Match) -> None:
     except ServerFailure as failure:
         if failure.summary != HUNG or not isinstance(match.subject, Private):
             raise
-        raise at_step(failure, _failing_step(match, Hung)) from None
-
-
-def _failing_step(match: Match, error: type[Exception]) -> str:
-    """Return the name of the check, with the command that ends with `error` on a new server."""
-    command = ""
-    if isinstance(match.subject, Private):
-        with contextlib.suppress(Closed, Hung, Malformed):  # another bug has come first
-            command = match.unanswered_command(error)
+        command = ""
+        with contextlib.suppress(Closed, Malformed):  # another bug has come first
+            command = match.hanging_command()
         match.subject.stop()
-    return f"agree: {command}" if command else "agree"
+        raise at_step(failure, f"agree: {command}" if command else "agree") from None
+
+
+def _deadly_step(match: Match) -> str:
+    """Return the check and the command at which the subject dies, or "" if it dies later."""
+    sent = [
+        (end, step)
+        for end, step in enumerate(match.steps, 1)
+        if isinstance(step, SendableStep) and not step.waits
+    ]
+    commands = [dialog.at(step.step.words, dialog.now()) for _, step in sent]
+    index = deaths.deadly_command(match.subject, commands)
+    if index is None:
+        return ""
+    match.end, step = sent[index]
+    return f"agree: {step.command.name}"
 
 
 def _confirm(data: bytes, match: Match) -> None:

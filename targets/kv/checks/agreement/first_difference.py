@@ -150,18 +150,18 @@ class Match:
             story.append(Exchange(self._query, self.compared[0]))
         return story
 
-    def unanswered_command(self, error: type[Exception]) -> str:
-        """Return the command that ends with `error` if all are sent one by one, or else "".
+    def hanging_command(self) -> str:
+        """Return the command that gets no reply if all are sent one by one, or else "".
 
-        In a pipeline, a hang or a death may also hold back the replies to earlier commands.
+        In a pipeline, a hang may also hold back the replies to earlier commands.
         """
-        assert isinstance(self.subject, NumberedConnections), "only a process can hang or die"
+        assert isinstance(self.subject, NumberedConnections), "only a process can be seen to hang"
         with contextlib.closing(self.subject.connect(HANG_S)) as talk:
             for end, sent in enumerate(self.steps, 1):
                 if isinstance(sent, SendableStep) and not sent.waits:
                     try:
                         talk.ask(*dialog.at(sent.step.words, dialog.now()))
-                    except error:
+                    except Hung:
                         self.end = end
                         return sent.command.name
         return ""

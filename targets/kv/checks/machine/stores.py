@@ -10,6 +10,7 @@ from hypothesis import reject
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
+from fuzzfarm.targets.kv.checks import deaths
 from fuzzfarm.targets.kv.checks.machine.in_process import machine_for
 from fuzzfarm.targets.kv.checks.machine.reference_rules import Guarded
 from fuzzfarm.targets.kv.checks.machine.steps import (
@@ -28,6 +29,7 @@ from fuzzfarm.targets.kv.subjects.servers import Pair, watched
 from fuzzfarm.targets.kv.subjects.shape import OwnStore
 from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 from fuzzfarm.targets.toolkit.world.clock import Clock, RealClock
@@ -102,6 +104,7 @@ class Served(Steps):
     """The state machine for a server that may crash or hang."""
 
     store: CommandServer
+    _sent_words: tuple[Sequence[bytes], ...] = ()
 
     def begin(self) -> None:
         """Remove the keys of the previous test case.
@@ -109,7 +112,7 @@ class Served(Steps):
         Reject this test case if that is impossible.
         """
         emptied = False
-        with watched(self.store, step="machine"):
+        with self._watched("machine"):
             super().begin()
             emptied = True
         if not emptied:
@@ -121,9 +124,22 @@ class Served(Steps):
         Reject the test case if the server was only slow, or was stopped from outside.
         """
         replies: list[Reply] = []
-        with watched(self.store, step=f"machine: {words[0].decode()}"):
+        self._sent_words += (words,)
+        with self._watched(f"machine: {words[0].decode()}"):
             replies.append(super().send_command(words))
         return replies[0] if replies else reject()
+
+    @contextlib.contextmanager
+    def _watched(self, step: str) -> Iterator[None]:
+        try:
+            with watched(self.store, step=step):
+                yield
+        except ServerFailure as failure:
+            if deaths.is_silent(failure):
+                index = deaths.deadly_command(self.store, self._sent_words)
+                if index != len(self._sent_words) - 1:
+                    failure.step = ""
+            raise
 
 
 class SharedServerMachine(Tidy, Served):
