@@ -34,7 +34,8 @@ def run(rig: Rig, pool: int, parts: Iterable[Part]) -> str:
             try:
                 results.append(_run_part(rig, pool, part))
             except Violation as failure:
-                # All deaths have one key, so only their parts tell them apart.
+                # Crashes with the same exit code have the same key. Without the number of the
+                # test case, a second crash would be dropped as a duplicate.
                 name = f"part {number}" if isinstance(failure, ServerFailure) else ""
                 with scenario.separately(name):
                     raise
