@@ -6,19 +6,27 @@ imports.
 """
 
 __all__ = [
+    "Call",
     "Draw",
+    "Equals",
     "FarmError",
     "Fault",
+    "FunctionKit",
     "Fuzz",
     "Grammar",
+    "Holds",
     "Inputs",
     "Machine",
     "MissingError",
+    "ObjectKit",
     "Permissions",
     "Property",
     "Rejected",
+    "Rejects",
+    "Rule",
     "RunRequest",
     "ServerGoneError",
+    "Severity",
     "Subject",
     "Suite",
     "Target",
@@ -30,19 +38,27 @@ __all__ = [
 ]
 
 _EXPORTS = {
+    "Call": "fuzzfarm.targets.kit.api.judging",
     "Draw": "fuzzfarm.targets.toolkit.drawing",
+    "Equals": "fuzzfarm.targets.kit.api.judging",
     "FarmError": "fuzzfarm.targets.support.errors",
     "Fault": "fuzzfarm.targets.toolkit.kinds",
+    "FunctionKit": "fuzzfarm.targets.kit.api.functions",
     "Fuzz": "fuzzfarm.targets.toolkit.kinds",
     "Grammar": "fuzzfarm.targets.toolkit.grammar",
+    "Holds": "fuzzfarm.targets.toolkit.owed",
     "Inputs": "fuzzfarm.targets.toolkit.kinds",
     "Machine": "fuzzfarm.targets.toolkit.kinds",
     "MissingError": "fuzzfarm.targets.support.errors",
+    "ObjectKit": "fuzzfarm.targets.kit.api.objects",
     "Permissions": "fuzzfarm.targets.toolkit.permissions",
     "Property": "fuzzfarm.targets.toolkit.kinds",
     "Rejected": "fuzzfarm.targets.frontends.cluster.interfaces",
+    "Rejects": "fuzzfarm.targets.toolkit.owed",
+    "Rule": "fuzzfarm.targets.toolkit.rules",
     "RunRequest": "fuzzfarm.harness.planning.request",
     "ServerGoneError": "fuzzfarm.targets.support.errors",
+    "Severity": "fuzzfarm.targets.toolkit.rules",
     "Subject": "fuzzfarm.targets.toolkit.kinds",
     "Suite": "fuzzfarm.targets.toolkit.kinds",
     "Target": "fuzzfarm.targets.toolkit.kinds",
@@ -60,6 +76,9 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.runs.api import run
     from fuzzfarm.targets.discovery.contract_check import check_contract
     from fuzzfarm.targets.frontends.cluster.interfaces import Rejected
+    from fuzzfarm.targets.kit.api.functions import FunctionKit
+    from fuzzfarm.targets.kit.api.judging import Call, Equals
+    from fuzzfarm.targets.kit.api.objects import ObjectKit
     from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
     from fuzzfarm.targets.toolkit.drawing import Draw
     from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -76,7 +95,9 @@ if TYPE_CHECKING:
     )
     from fuzzfarm.targets.toolkit.notes import note
     from fuzzfarm.targets.toolkit.oracles import Violation
+    from fuzzfarm.targets.toolkit.owed import Holds, Rejects
     from fuzzfarm.targets.toolkit.permissions import Permissions
+    from fuzzfarm.targets.toolkit.rules import Rule, Severity
 else:
     # A type checker that saw `__getattr__` would accept every misspelled name.
 

@@ -87,7 +87,7 @@ def _declared(selected: Selected, settings: SandboxSettings, *, has_consent: boo
     if engine_of(selected.check).capabilities.tests_project:
         return CONFINED_TESTS if settings.tests else TESTS
     declared = selected.check.permissions or selected.found.target.permissions
-    if not selected.found.built_in:
+    if not (selected.found.built_in or selected.subject.kit):
         return declared or UNDECLARED_TARGET
     if selected.subject.is_application:
         return ALLOWED_APPLICATION if has_consent or _entry_allows(selected) else ISOLATED

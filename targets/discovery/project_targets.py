@@ -28,11 +28,11 @@ _ASK_PYTEST: Final = "fuzzfarm.harness.jobs.suite_discovery:selected_files"
 def own_targets(registry: Registry) -> tuple[str, ...]:
     """Return selections for the targets that are not built in."""
     own = [found for found in registry.found.values() if not found.built_in]
-    # A target whose only subject is `server://NAME` runs through the project's entries.
+    # A kit, and a target whose only subject is `server://NAME`, runs through the project's entries.
     only_served = {
         it.name for it in own if takes_servers(it.target) and len(it.target.subjects) == 1
     }
-    return tuple(it.name for it in own if it.name not in only_served)
+    return tuple(it.name for it in own if it.name not in only_served and not it.is_kit)
 
 
 def broken_targets(registry: Registry, selections: Sequence[str] = ()) -> list[Broken]:
@@ -52,7 +52,7 @@ def broken_targets(registry: Registry, selections: Sequence[str] = ()) -> list[B
 
 
 def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
-    """Return the built-in targets whose default subject is the project's own code.
+    """Return the built-in targets and kits whose default subject is the project's own code.
 
     Report the mistakes in the table that selecting those targets would not meet.
     """

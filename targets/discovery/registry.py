@@ -24,7 +24,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import SETTINGS, find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.spelling import resembles
-from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target, target_in
 from fuzzfarm.targets.toolkit.references import import_module, is_dotted, load
 
 NAME = re.compile(r"[a-z][a-z0-9_-]*")
@@ -71,6 +71,11 @@ class Found:
     def is_replaceable(self) -> bool:
         """Whether a user's target with the same name takes the place of this one."""
         return self.built_in and self.name in REPLACEABLE
+
+    @property
+    def is_kit(self) -> bool:
+        """Whether the target is a user's kit, which has no subject until one is named."""
+        return all(subject.kit for subject in self.target.subjects.values())
 
     @property
     def runs_named_code(self) -> bool:
@@ -213,7 +218,7 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
     old_names.serve()
     _append(sys_path)
     package = import_module(module, f"target {module}")
-    target = vars(package).get("TARGET")
+    target = target_in(package)
     where = f"{module} ({package.__file__})"
     if target is None:
         raise FarmError(f"{where} defines no TARGET: add TARGET = Target(subjects=…, checks=…)")

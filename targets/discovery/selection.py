@@ -171,6 +171,11 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         for item in _on_subjects(pattern, found, check_name, check)
     ]
     if not selected:
+        if kit := next((found.name for found in targets if found.is_kit), None):
+            raise FarmError(
+                f"the kit {kit} has no code to test: name it, as in `fuzz run {kit}@mylib:NAME "
+                f"--save`, or write an adapter with `fuzz new {kit}`"
+            )
         if too_old := _unsupported(pattern, targets):
             raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin such a version")
         if suites := _suites_of(pattern, targets):

@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction import describing, django_settings, names, naming
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.kit import parts
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
@@ -35,6 +36,8 @@ _BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
 _ERRORS: Final = ("allow", "only_allow")
 _TRAITS: Final = ("provides", "lacks")
 """The lists that every entry may have, in addition to the features of its target."""
+TARGET: Final = "kit-target"
+"""The setting from which a kit learns the name of its target."""
 _METHODS: Final = "methods"
 """The table that an entry may have if the interface of its target lists `OPERATIONS`."""
 
@@ -54,7 +57,7 @@ def _described(subject: Subject, argument: str) -> Subject:
         return _of_program(subject, entry_of_program, options)
     folders = options.pop(naming.FOLDER, [])
     name = naming.located(names.required(text), folders, may_be_target=False)
-    declared, entry = _declarations(subject.of_target, name, options)
+    declared, entry = _declarations(subject, name, options)
     function = describing.describe(user_code.with_options(str(name), {naming.FOLDER: folders}))
     assert function.described is not None, "a function is always described"
     adapted = _adapted_modules(name, folders)
@@ -112,7 +115,7 @@ def _of_program(
     assert program is not None, "the caller has checked that"
     assert subject.interfaces is not None, "each target that takes code takes a program"
     name = names.required(program.subject)
-    declared, settings = _declarations(target, name, options, is_program=True)
+    declared, settings = _declarations(subject, name, options, is_program=True)
     if program.operation:
         offered = [interface.name for interface in load(subject.interfaces)]
         if program.operation not in offered:
@@ -150,32 +153,28 @@ def _of_program(
 
 def _by_name(subject: Subject, declared: object, settings: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the checks that neither a feature nor a threshold has switched on."""
-    thresholds = getattr(sys.modules[type(declared).__module__], "THRESHOLDS", {})
+    thresholds = parts.terms_of(subject).thresholds
     wanted = {check for key, check in thresholds.items() if key in settings}
     wanted |= {check for check in subject.by_name if getattr(declared, check, False)}
     return tuple(check for check in subject.by_name if check not in wanted)
 
 
 def _declarations(
-    target: str, name: Name, options: Mapping[str, Sequence[str]], *, is_program: bool = False
+    subject: Subject, name: Name, options: Mapping[str, Sequence[str]], *, is_program: bool = False
 ) -> tuple[Any, dict[str, Any]]:
     """Return the features, and the settings for the contract and the allowed errors.
 
     The selection's options replace the project's settings.
     """
-    kind = load(f"fuzzfarm.targets.{target}.interface:Features")
-    interface = sys.modules[kind.__module__]
-    traits = (*interface.Trait, *getattr(interface, "OPERATION_TRAITS", ()))
+    kind, traits, operations, thresholds = parts.terms_of(subject)
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
     common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
-    thresholds = getattr(interface, "THRESHOLDS", ())
     common += ((key, int, features.feature(0)) for key in thresholds)
-    operations = getattr(interface, "OPERATIONS", ())
     if operations and not is_program:
         common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
     entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)
-    table, where = _merged_table(target, name, options)
+    table, where = _merged_table(subject.of_target, name, options)
     hints = typing.get_type_hints(entry_class)
     for key, value in table.items():
         if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
@@ -183,7 +182,7 @@ def _declarations(
     parsed: Any = read(entry_class, table, where, dashes=True)
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
-    settings: dict[str, Any] = {}
+    settings: dict[str, Any] = {TARGET: subject.of_target} if subject.kit else {}
     for key in _ERRORS:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))

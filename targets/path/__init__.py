@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.path.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, code_subject
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, kit_subject
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
 PATHS: Final = Inputs("paths", grammar="fuzzfarm.targets.path.inputs.grammar:PATHS")
+KIT: Final = "fuzzfarm.targets.path.subjects.kit:KIT"
 ATTACHED: Final = ("wsgi", "asgi", "tcp", "server")
 """The user's own servers, whose files are unknown."""
 RULED: Final = ("reference", "cherrypy")
@@ -28,6 +30,57 @@ KNOWN_FILES: Final = (
     "http-server",
 )
 """The subjects that serve the test site. On any other subject, `serve` would send no requests."""
+
+_CHECKS: Final = {
+    "contain": Fuzz(
+        check="fuzzfarm.targets.path.checks.contain:check",
+        summary="nothing outside the root is read or revealed, and no redirect leaves the host",
+        grammar=GRAMMAR,
+        weight=2.0,
+        sensitive=True,
+    ),
+    "policy": Fuzz(
+        check="fuzzfarm.targets.path.checks.policy:check",
+        summary="access rules apply to the real file, however its name is spelled",
+        grammar=GRAMMAR,
+        subjects=RULED,
+        sensitive=True,
+    ),
+    "serve": Fuzz(
+        check="fuzzfarm.targets.path.checks.serve:check",
+        summary="plain requests get exactly the requested file or range",
+        grammar=GRAMMAR,
+        subjects=(*KNOWN_FILES, *ATTACHED, CODE),
+        weight=2.0,
+        sensitive=True,
+    ),
+    "total": Fuzz(
+        check="fuzzfarm.targets.path.checks.total:check",
+        summary="every request gets a well-formed response that is not a server error",
+        grammar=GRAMMAR,
+        sensitive=True,
+    ),
+    "linear": Fuzz(
+        check="fuzzfarm.targets.path.checks.linear:check",
+        summary="response time grows at most linearly with the length of the request",
+        grammar=GRAMMAR,
+        subjects=(*KNOWN_FILES, *ATTACHED),
+        seeds="linear",
+        max_size_bytes=1024,
+        timeout_s=20.0,
+        weight=1.0,
+        sensitive=True,
+    ),
+}
+
+
+def _with_resolvers(name: str, check: Fuzz) -> Fuzz:
+    """Return a check of servers, whose place the kit's check takes on the user's resolver."""
+    if check.subjects is not None and CODE not in check.subjects:
+        return check
+    of_kit = dataclasses.replace(check, check=f"{KIT}.runners.{name}")
+    return dataclasses.replace(check, for_code=of_kit)
+
 
 TARGET = Target(
     permissions=SERVERS,
@@ -167,51 +220,9 @@ TARGET = Target(
             argument="NAME",
             describe="fuzzfarm.targets.path.subjects.server_description:described",
         ),
-        CODE: code_subject(
-            "path", "your resolver: resolve(root, url_path)", inputs=PATHS, has_examples=True
-        ),
+        CODE: kit_subject("path", KIT, "your resolver: resolve(root, url_path)", PATHS),
     },
-    checks={
-        "contain": Fuzz(
-            check="fuzzfarm.targets.path.checks.contain:check",
-            summary="nothing outside the root is read or revealed, and no redirect leaves the host",
-            grammar=GRAMMAR,
-            weight=2.0,
-            sensitive=True,
-        ),
-        "policy": Fuzz(
-            check="fuzzfarm.targets.path.checks.policy:check",
-            summary="access rules apply to the real file, however its name is spelled",
-            grammar=GRAMMAR,
-            subjects=RULED,
-            sensitive=True,
-        ),
-        "serve": Fuzz(
-            check="fuzzfarm.targets.path.checks.serve:check",
-            summary="plain requests get exactly the requested file or range",
-            grammar=GRAMMAR,
-            subjects=(*KNOWN_FILES, *ATTACHED, CODE),
-            weight=2.0,
-            sensitive=True,
-        ),
-        "total": Fuzz(
-            check="fuzzfarm.targets.path.checks.total:check",
-            summary="every request gets a well-formed response that is not a server error",
-            grammar=GRAMMAR,
-            sensitive=True,
-        ),
-        "linear": Fuzz(
-            check="fuzzfarm.targets.path.checks.linear:check",
-            summary="response time grows at most linearly with the length of the request",
-            grammar=GRAMMAR,
-            subjects=(*KNOWN_FILES, *ATTACHED),
-            seeds="linear",
-            max_size_bytes=1024,
-            timeout_s=20.0,
-            weight=1.0,
-            sensitive=True,
-        ),
-    },
+    checks={name: _with_resolvers(name, check) for name, check in _CHECKS.items()},
     faults=FAULTS,
     explainer="fuzzfarm.targets.path.explaining.explainer:EXPLAINER",
 )

@@ -44,16 +44,6 @@ class Features:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class ResolverSubject:
-    """A subject that maps the path of a URL to a file below `site.strict`, without HTTP."""
-
-    resolve: Callable[[str], pathlib.Path | None]
-    """Returns the file for a path that starts with a slash, or None to reject it."""
-    site: Site
-    features: Features
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
 class Mount:
     """The behavior of a URL prefix at which one of the roots is served."""
 

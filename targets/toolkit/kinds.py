@@ -8,9 +8,10 @@ instrumentation is always set up before the subject is first imported.
 
 from __future__ import annotations
 
+import abc
 import dataclasses
 from collections.abc import Callable, Mapping
-from types import MappingProxyType
+from types import MappingProxyType, ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
 from fuzzfarm.targets.support.user_code import split_options, with_options
@@ -188,6 +189,8 @@ class Subject:
     """
     interfaces: Reference | None = None
     """A reference to the `Interface` records through which a program can be the user's code."""
+    kit: Reference | None = None
+    """A reference to the kit that tests the user's code, if the target is written as one."""
 
 
 class Running:
@@ -244,6 +247,17 @@ def code_subject(
         reserves_memory=reserves_memory,
         examples=f"{package}.inputs.examples:examples" if has_examples else None,
         interfaces=f"{package}.subjects.program:INTERFACES",
+    )
+
+
+def kit_subject(target: str, kit: Reference, summary: str, inputs: Inputs | None = None) -> Subject:
+    """Return the subject through which a `FunctionKit` or an `ObjectKit` tests the user's code."""
+    return dataclasses.replace(
+        code_subject(target, summary, inputs=inputs),
+        adapter=f"{kit}.adapt",
+        examples=f"{kit}.examples",
+        interfaces=f"{kit}.interfaces",
+        kit=kit,
     )
 
 
@@ -689,7 +703,7 @@ class Target:
     folders.
     """
     explainer: str | None = None
-    """The reference to the `Explainer` that turns a built-in target's failures into calls."""
+    """The reference to the `Explainer` that turns the target's failures into calls."""
 
     def subject(self, spelling: str) -> Subject:
         """Return the subject for a name such as `reference`, `reference+FAULT` or `tcp://ARGUMENT`.
@@ -713,3 +727,17 @@ class Target:
             return found
         package = made.argument.partition(":")[0].partition(".")[0]
         return dataclasses.replace(found, instrument=(package,))
+
+
+class Declaration(abc.ABC):
+    """The base class of the kits, which a module may have as its `TARGET`."""
+
+    @abc.abstractmethod
+    def target(self, module: str) -> Target:
+        """Return the target that the module with this name declares."""
+
+
+def target_in(module: ModuleType) -> Any:
+    """Return the `TARGET` of a module, or None. A kit is turned into a `Target`."""
+    found = vars(module).get("TARGET")
+    return found.target(module.__name__) if isinstance(found, Declaration) else found

@@ -10,7 +10,6 @@ import contextlib
 import dataclasses
 import functools
 import hashlib
-import importlib
 import itertools
 import json
 import marshal
@@ -44,15 +43,14 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
     source_of,
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import target_of
 from fuzzfarm.harness.workers.timing import time_limit
-from fuzzfarm.targets.kit import acceptance, transcripts, trial_cases
+from fuzzfarm.targets.kit import acceptance, parts, transcripts, trial_cases
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
-from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
 from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
-from fuzzfarm.targets.kit.trials import Trials
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, claims, contracts, resource
 from fuzzfarm.targets.toolkit.claims import Claim
@@ -203,10 +201,12 @@ class _Version:
         assert loaded.subject.described is not None, "the user's code is always described"
         self._setup = setup
         self._pool = [bytes.fromhex(text) for text in setup.pool]
-        declared = importlib.import_module(spec.package).TARGET.checks
-        self._checks = {name: check.for_code or check for name, check in declared.items()}
-        self._trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
-        self._wide: Comparison = load(f"{spec.package}.subjects.comparison:COMPARISON")
+        declared = target_of(spec).checks
+        self._checks: dict[str, Any] = {
+            name: check.for_code or check for name, check in declared.items()
+        }
+        self._trials = parts.trials_of(loaded.subject)
+        self._wide = parts.comparison_of(loaded.subject)
         self._most_work = MOST_WORK * self._wide.work_factor
         self._code = code_of(loaded.subject.described.settings)
         self._meter = WorkMeter(self._code.is_own, setup.focus)

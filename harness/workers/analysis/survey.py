@@ -1,4 +1,4 @@
-"""Examines the user's subject of a built-in target: its contract and its features.
+"""Examines the user's subject of a target: its contract and its features.
 
 The argument is a specification file, whose only input is a `SurveyRequest` as JSON. The answer is
 written after each step, because the code under test may end the process.
@@ -7,7 +7,6 @@ written after each step, because the code under test may end the process.
 from __future__ import annotations
 
 import contextlib
-import importlib
 import json
 import os
 import pathlib
@@ -20,15 +19,16 @@ from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import target_of
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
 from fuzzfarm.harness.workers.timing import time_limit
+from fuzzfarm.targets.kit import parts
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts, resource
-from fuzzfarm.targets.toolkit.references import load
 
 
 def main(arguments: list[str]) -> int:
@@ -68,7 +68,7 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
     limits.limit_unwatched_memory(loaded.check.memory_mib)
     resource.deterministic = False
     resource.every = 1
-    trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
+    trials = parts.trials_of(loaded.subject)
     trying = _feature_trials(spec, loaded, request)
     for _ in trying.run(_trials_of(loaded, trials), Effort(request.cases, request.seconds)):
         answer = answer._replace(features=[*trying.results.values()])
@@ -79,7 +79,7 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
 
 def _feature_trials(spec: Spec, loaded: Loaded, request: SurveyRequest) -> FeatureTrials:
     return FeatureTrials(
-        importlib.import_module(spec.package).TARGET,
+        target_of(spec),
         loaded.subject,
         [bytes.fromhex(text) for text in request.pool],
         request.open_crashes,

@@ -11,7 +11,15 @@ import json
 from typing import Any
 
 from fuzzfarm.harness.workers.protocol.spec import Spec
-from fuzzfarm.targets.toolkit.kinds import Check, Described, Inputs, Subject, Target, for_subject
+from fuzzfarm.targets.toolkit.kinds import (
+    Check,
+    Described,
+    Inputs,
+    Subject,
+    Target,
+    for_subject,
+    target_in,
+)
 
 
 def to_json(subject: Subject) -> str:
@@ -23,7 +31,7 @@ def to_json(subject: Subject) -> str:
 
 def target_of(spec: Spec) -> Target:
     """Import the target of a specification."""
-    target: Target = importlib.import_module(spec.package).TARGET
+    target: Target = target_in(importlib.import_module(spec.package))
     return target
 
 

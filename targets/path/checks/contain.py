@@ -12,14 +12,14 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.checks import escapes, rules
+from fuzzfarm.targets.path.checks import rules
 from fuzzfarm.targets.path.checks.html_escaping import injected
 from fuzzfarm.targets.path.checks.links import require_unfollowed
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
 from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.path.inputs.site import MARKERS, PREFIX, WITNESS, system_markers
-from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -55,12 +55,9 @@ _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
 """The paths that a link can have. Browsers turn a backslash into a slash and escape the rest."""
 
 
-def check(data: bytes, server: FileServer | ResolverSubject) -> None:
+def check(data: bytes, server: FileServer) -> None:
     """Raise Violation if the response leaks outside data, redirects elsewhere or has an
     injection."""
-    if isinstance(server, ResolverSubject):
-        escapes.require_contained(data, server)
-        return
     with server.watch(), server.monitor.execution(needs_canaries=True):
         request = server.parse(data)
         note("sent", request.wire)

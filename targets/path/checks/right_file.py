@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import posixpath
 import re
 import urllib.parse
 from typing import Final
 
+from fuzzfarm.targets.kit.api.functions import Function
+from fuzzfarm.targets.kit.api.judging import Call
 from fuzzfarm.targets.path.checks import rules
-from fuzzfarm.targets.path.checks.escapes import real_path, resolve_all
-from fuzzfarm.targets.path.checks.expectations import Avoids, Names
+from fuzzfarm.targets.path.checks.escapes import resolve_all, sent
+from fuzzfarm.targets.path.checks.expectations import Avoids, Names, name_of, real_site
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
 from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
-from fuzzfarm.targets.path.interface import ResolverSubject
-from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import depends_on
 
 _PLAIN_FILES: Final = (
@@ -32,6 +30,7 @@ ENCODED_FILES: Final = (
     "\xfcn\xef.txt",
 )
 """The files whose names a resolver finds only if it decodes a path exactly once."""
+_ANOTHER_PATH: Final = "the name of a file gives another path"
 _PAGES: Final = ("index.html", "404.html")
 """The files that a server may send instead of a rejection."""
 _NO_FILES: Final = (
@@ -41,17 +40,17 @@ _VALID_PATH: Final = re.compile(r"(?:[A-Za-z0-9._~!$&'()*+,=:@/-]|%[0-9A-Fa-f]{2
 """The paths of RFC 3986, except for those with parameters after a semicolon."""
 
 
-def require_served(data: bytes, resolver: ResolverSubject) -> None:
-    """Raise Violation if a URL gives the wrong file, or breaks a declared promise."""
-    url = parse(data, resolver.site).target.decode("utf-8", "replace")
+def require_served(resolve: Function, data: bytes) -> None:
+    """Demand that a URL gives no wrong file, and breaks no declared promise."""
+    url = parse(data, real_site()).target.decode("utf-8", "replace")
     name = _file_named_by(url)
     if name is not None:
-        _require_file(url, name, resolver)
+        _require_file(resolve, url, name)
     elif url in _NO_FILES:
-        _require_no_other_file(url, resolver)
+        _require_no_other_file(resolve, url)
     else:
-        resolve_all(data, resolver)
-    require_declared(url, resolver)
+        resolve_all(resolve, data)
+    require_declared(resolve, url)
 
 
 def _file_named_by(url: str) -> str | None:
@@ -69,66 +68,34 @@ def _file_named_by(url: str) -> str | None:
     return name if name in ORDINARY else None
 
 
-def _resolved(path: str, resolver: ResolverSubject) -> str | None:
-    """Return the real name, relative to the root, that the resolver gives for a path."""
-    note("sent", path)
-    file = resolver.resolve(path)
-    if file is None:
-        return None
-    return os.path.relpath(real_path(file), resolver.site.strict)
+def passed_on(resolve: Function, url: str) -> Call:
+    """Resolve a URL, which a framework decodes first unless the resolver does."""
+    return sent(resolve, url if resolve.features.decodes else urllib.parse.unquote(url))
 
 
-def found_for(url: str, resolver: ResolverSubject) -> str | None:
-    """Resolve a URL as a framework passes it on."""
-    return _resolved(_passed_on(url, resolver), resolver)
-
-
-def _passed_on(url: str, resolver: ResolverSubject) -> str:
-    """Return the path for a URL, which a framework decodes first unless the resolver does."""
-    return url if resolver.features.decodes else urllib.parse.unquote(url)
-
-
-def _wrong(url: str, name: str, found: str | None, *, is_owed: bool = False) -> Violation:
-    symptom = "is rejected" if found is None else "gives another path"
-    return Violation(
-        f"the name of a file {symptom}",
-        repr(url),
-        expected=name,
-        actual=found,
-        check="serve",
-        owed=Names(url, name, found) if is_owed else Avoids(url, found),
-    )
-
-
-def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
-    found = _resolved(url, resolver)
-    rule = rules.FINDS_FILES
+def _require_file(resolve: Function, url: str, name: str) -> None:
+    call = sent(resolve, url)
+    symptom = "the name of a file is rejected" if call.result is None else _ANOTHER_PATH
     is_encoded = urllib.parse.unquote(url) == f"/{name}" and _VALID_PATH.fullmatch(url)
     # Browsers do not encode `+` and `&`.
     is_usual = url.replace("+", "%2B").replace("&", "%26") == url_of(name)
-    is_owed = is_usual and name in _PLAIN_FILES
-    if is_owed:
-        is_right = found == name
-    elif resolver.features.decodes and is_encoded:
-        rule = rules.DECODES
-        is_owed = is_usual and name in ENCODED_FILES
-        is_right = found == name or (not is_owed and (found is None or _is_page(found)))
+
+    def is_other_file(found: str) -> bool:
+        return found in ORDINARY and found != name and not _is_other_reading(url, found)
+
+    if is_usual and name in _PLAIN_FILES:
+        call.owes(rules.FINDS_FILES, Names(name), symptom)
+    elif not (resolve.features.decodes and is_encoded):
+        call.owes(rules.FINDS_FILES, Avoids(is_other_file), symptom)
+    elif is_usual and name in ENCODED_FILES:
+        call.owes(rules.DECODES, Names(name), symptom)
     else:
-        is_right = (
-            found is None or found not in ORDINARY or found == name or _is_other_reading(url, found)
+        call.owes(
+            rules.DECODES, Avoids(lambda found: found != name and not _is_page(found)), symptom
         )
-    with rule:
-        if not is_right:
-            raise _wrong(url, name, found, is_owed=is_owed)
-    if resolver.features.canonical and not is_usual and found_for(url_of(name), resolver) is None:
-        with rules.CANONICAL:
-            if found_for(url, resolver) == name:
-                raise Violation(
-                    "another spelling reaches a file that is withheld",
-                    f"{url_of(name)!r} is rejected, but {url!r} is not",
-                    check="serve",
-                    owed=Avoids(_passed_on(url, resolver), name),
-                )
+    if resolve.features.canonical and not is_usual and not passed_on(resolve, url_of(name)).result:
+        symptom = "another spelling reaches a file that is withheld"
+        passed_on(resolve, url).owes(rules.CANONICAL, Avoids(name.__eq__), symptom)
 
 
 def _is_page(found: str) -> bool:
@@ -147,42 +114,26 @@ def _is_other_reading(url: str, found: str) -> bool:
     return _is_page(found)
 
 
-def _require_no_other_file(url: str, resolver: ResolverSubject) -> None:
-    """Raise Violation if a folder or a missing file gives a file that is no page above it."""
-    found = _resolved(url, resolver)
-    with rules.FINDS_FILES:
-        if found is None or found not in ORDINARY:
-            return
+def _require_no_other_file(resolve: Function, url: str) -> None:
+    """Demand that a folder or a missing file gives no file, other than a page above it."""
+
+    def is_wrong(found: str) -> bool:
         folder, page = posixpath.split(found)
-        if not (url.startswith(f"/{folder}") and _is_page(page)):
-            raise _wrong(url, _NO_FILES[url], found)
+        return found in ORDINARY and not (url.startswith(f"/{folder}") and _is_page(page))
+
+    sent(resolve, url).owes(rules.FINDS_FILES, Avoids(is_wrong), _ANOTHER_PATH)
 
 
-def require_declared(url: str, resolver: ResolverSubject) -> None:
-    """Raise Violation if a URL is of a kind that the resolver declares to find or to refuse."""
-    root = resolver.site.strict
-    for word in resolver.features.finds:
+def require_declared(resolve: Function, url: str) -> None:
+    """Demand the answer for a URL of a kind that the resolver declares to find or to refuse."""
+    for word in resolve.features.finds:
         if url in FOUND[word]:
             depends_on(f"finds:{word}")
-            name = os.path.relpath(real_path(root / FOUND[word][url]), root)
-            with rules.FINDS:
-                if (found := found_for(url, resolver)) != name:
-                    raise Violation(
-                        "the resolver misses a path that it declares to find",
-                        f'{url!r}, with finds = ["{word}"]',
-                        expected=name,
-                        actual=found,
-                        check="serve",
-                        owed=Names(_passed_on(url, resolver), name, found),
-                    )
-    for word in resolver.features.refuses:
+            owed = Names(str(name_of(real_site().strict / FOUND[word][url])))
+            symptom = "the resolver misses a path that it declares to find"
+            passed_on(resolve, url).owes(rules.FINDS.for_words([word]), owed, symptom)
+    for word in resolve.features.refuses:
         if url in REFUSED[word]:
             depends_on(f"refuses:{word}")
-            with rules.REFUSES:
-                if (found := found_for(url, resolver)) is not None:
-                    raise Violation(
-                        "the resolver accepts a path that it declares to refuse",
-                        f'{url!r} gives {found!r}, with refuses = ["{word}"]',
-                        check="serve",
-                        owed=Avoids(_passed_on(url, resolver), found=found),
-                    )
+            symptom = "the resolver accepts a path that it declares to refuse"
+            passed_on(resolve, url).owes(rules.REFUSES.for_words([word]), Avoids(), symptom)

@@ -47,3 +47,4 @@ CANONICAL: Final = Rule(
     Severity.SECURITY,
     needs=("canonical",),
 )
+OF_RESOLVERS: Final = (CONTAINED, REFUSES_LINKS, FINDS_FILES, DECODES, FINDS, REFUSES, CANONICAL)

@@ -16,14 +16,13 @@ from fuzzfarm.targets.path.checks import (
     own_ranges,
     preconditions,
     ranges,
-    right_file,
     rules,
 )
 from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
 from fuzzfarm.targets.path.inputs.request import Request
-from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -34,11 +33,8 @@ _HREF = re.compile(rb"<a[^>]*? href=(?:\"([^\"]*)\"|'([^']*)'|([^\"'>\s]+))", re
 _UNREADABLE = re.compile(rb"(?:socket|dangling|loop|\.\.|link-|bytes|packed|\?)")
 
 
-def check(data: bytes, server: FileServer | ResolverSubject) -> None:
+def check(data: bytes, server: FileServer) -> None:
     """Raise Violation if a plain request does not get the expected response."""
-    if isinstance(server, ResolverSubject):
-        right_file.require_served(data, server)
-        return
     if not server.mounts:  # the content of a user's server is unknown
         with server.watch(), server.monitor.execution():
             own_ranges.require_ranges(server.parse(data), server)

@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.checks import escapes
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.untested_server import KilledError
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -18,11 +17,8 @@ REFUSALS: Final = frozenset({501, 505})
 _PROPER = re.compile(rb"/[\x21-\x7e]*")
 
 
-def check(data: bytes, server: FileServer | ResolverSubject) -> None:
+def check(data: bytes, server: FileServer) -> None:
     """Raise Violation, or the exception with which the server failed."""
-    if isinstance(server, ResolverSubject):
-        escapes.resolve_all(data, server)
-        return
     with server.watch(), server.monitor.execution():
         request = server.parse(data)
         # The target of CONNECT is not a path.

@@ -11,14 +11,24 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit import writing
-from fuzzfarm.targets.kit.call_writer import CallWriter
+from fuzzfarm.targets.kit.api import findings
+from fuzzfarm.targets.kit.api.functions import FunctionWriter
+from fuzzfarm.targets.kit.api.judging import Call, Case
+from fuzzfarm.targets.kit.api.kit import KitSubject
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.path.checks.expectations import Avoids, Inside, Names
+from fuzzfarm.targets.path.checks.expectations import (
+    Avoids,
+    Inside,
+    Names,
+    is_below,
+    name_of,
+    real_path,
+    real_site,
+)
 from fuzzfarm.targets.path.inputs.request import parse
-from fuzzfarm.targets.path.inputs.site import LINKS, Site, make
-from fuzzfarm.targets.path.interface import ResolverSubject
-from fuzzfarm.targets.path.subjects.code import Shape, shape_named
-from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.path.inputs.site import LINKS, Site
+from fuzzfarm.targets.path.subjects.code import SAMPLES, Shape, shape_named
+from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import (
     Assessment,
@@ -28,7 +38,9 @@ from fuzzfarm.targets.toolkit.explanations import (
     InputClass,
 )
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed
+from fuzzfarm.targets.toolkit.scripts import Setting
 from fuzzfarm.targets.toolkit.values import parts
 
 MOST_ENTRIES: Final = 12
@@ -37,7 +49,6 @@ LONGEST_USUAL: Final = 255
 """The length of the longest file name."""
 _VALID_TARGET: Final = re.compile(rb"(?:[A-Za-z0-9._~!$&'()*+,;=:@/?{}-]|%[0-9A-Fa-f]{2})*")
 """The targets of RFC 3986, and the braces of the placeholder for the site's folder."""
-_SAMPLE: Final = "hello.txt"
 _FILE_IN: Final = """\
 def file_in(result):
     is_sequence = isinstance(result, (tuple, list))
@@ -46,127 +57,125 @@ def file_in(result):
     return next(paths, None)"""
 
 
-def assess(failed: FailedCase) -> Assessment:
+def assessment(data: bytes, error: BaseException) -> Assessment:
     """Classify a request by its target. An escape convinces if it reaches a file that exists."""
-    target = parse(failed.data).target
-    owed = failed.owed
+    target = parse(data).target
     input_class = InputClass.VALID
     if not _VALID_TARGET.fullmatch(target) or b"%00" in target:
         input_class = InputClass.MALFORMED
     elif len(target) > LONGEST_USUAL:
         input_class = InputClass.EXTREME
-    if isinstance(owed, Inside):
-        return Assessment(input_class, is_convincing=os.path.isfile(owed.escape))  # noqa: PTH113 - `Path.is_file` raises for a long name
+    if isinstance(error, Violation) and isinstance(error.owed, Inside):
+        assert isinstance(error.facts, Call), "a kit's violation has its call"
+        return Assessment(input_class, is_convincing=os.path.isfile(_escape(error.facts)))  # noqa: PTH113 - `Path.is_file` raises for a long name
     return Assessment(input_class)
 
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Return the call that has failed. A server's finding is its request instead."""
-    resolver = failed.subject
-    if not isinstance(resolver, ResolverSubject) or not isinstance(resolver.resolve, Shape):
-        return None
-    writer = _Writer(resolver.site, resolver.resolve, failed.calls)
-    owed = failed.owed
-    if isinstance(owed, Inside | Names | Avoids):
-        return dataclasses.replace(writer.for_file(owed), needs=tuple(_needs(owed, resolver)))
-    if not isinstance(failed.attempt, str):
-        return Explanation(function=writer.spelling.function)
-    if owed is None:
-        owed = Answers(failed.error, may_reject=True, wording="a path or a rejection")
-    else:  # it has begun to reject the path
-        owed = Holds("file", wording="a path, as before")
-    return writer.explanation(failed.attempt, owed)
+    return findings.explain(failed) if isinstance(failed.subject, KitSubject) else None
 
 
 def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
     """Return the call for an ordinary file, in the shape that the resolver has had."""
-    site = Site(make().base.resolve())
-    shape = shape_named(broken.shape, code, site.strict)
+    shape = shape_named(broken.shape, code, real_site().strict)
     if shape is None:
         return None
-    return _Writer(site, shape, broken.calls).for_file(Names(f"/{_SAMPLE}", _SAMPLE, None))
+    call = Case("", None).call("resolve", (shape.root, f"/{SAMPLES[0]}"), lambda *_: None)
+    return Writer(shape, broken.calls).explanation(call, Names(SAMPLES[0]))
 
 
-class _Writer(CallWriter):
+class Writer(FunctionWriter):
     """The writer of calls to one resolver, on a site in the script's temporary folder."""
 
-    def __init__(self, site: Site, shape: Shape, made: Sequence[Call]) -> None:
-        super().__init__(shape.code, made)
-        self._site = site
-        self._shape = shape
+    def __init__(self, shape: Shape, made: Sequence[calls.Call]) -> None:
+        super().__init__(shape.code, shape, made)
         self._gives_record = bool(made) and _is_record(made[-1].value)
 
     def value(self, value: object) -> str:
         """Return the expression for the root, or for a path, which may contain its folder."""
         if isinstance(value, os.PathLike):
             return "root"
-        if value == str(self._shape.root):
+        if value == str(real_site().strict):
             return "str(root)"
-        base = str(self._site.base)
+        base = str(real_site().base)
         spellings = {base: "str(tmp_path)", base[1:]: "str(tmp_path)[1:]"}
         spellings[base.replace("/", "%2f")] = 'str(tmp_path).replace("/", "%2f")'
         pieces = re.split(f"({'|'.join(map(re.escape, spellings))})", str(value))
         terms = [spellings.get(piece) or literal(piece) for piece in pieces if piece]
         return " + ".join(terms) or '""'
 
-    def explanation(self, path: str, owed: Owed, *files: str) -> Explanation:
-        """Return the call for a path, after the code that creates the files which it needs."""
-        statements = site_statements(self._site, [path], files)
-        setting = self.spelling.setting(statements=statements, definitions=[_FILE_IN])
-        call = self.planned(lambda: self._shape.result_for(path))
-        file = f"file_in({call})" if self._gives_record else call
-        calls = call if isinstance(owed, Answers) else {"file": file}
-        script = writing.script(setting, calls, owed, shown=[call])
-        return Explanation(function=self.spelling.function, expected=owed.words, script=script)
+    def explanation(self, call: Call, owed: Owed | None) -> Explanation:
+        """Return the finding, with the way in which the path has misled the resolver."""
+        needs = _needs(call, owed) if isinstance(owed, Inside | Names | Avoids) else ()
+        return dataclasses.replace(super().explanation(call, owed), needs=tuple(needs))
 
-    def for_file(self, owed: Inside | Names | Avoids) -> Explanation:
-        """Return the call that has given the wrong file."""
-        root = self._site.strict
-        real = "(root / file).resolve()"
+    def setting(self, call: Call, owed: Owed | None) -> Setting:
+        """Return the code that creates the files which a call needs."""
         files = []
-        if isinstance(owed, Inside):
-            words = "a path below the root, or a rejection"
-            files = [owed.escape]
-            condition = f"not file or {real}.is_relative_to(root)"
-        elif isinstance(owed, Names):
-            words = f"the path of {owed.name!r}"
-            files = [str(root / name) for name in (owed.name, owed.found) if name]
-            condition = f"file and {real} == (root / {literal(owed.name)}).resolve()"
-        elif owed.name is None:
-            words = "a rejection"
-            files = [str(root / owed.found)] if owed.found else []
-            condition = "not file"
-        else:
-            words = f"a rejection, or another path than {owed.name!r}"
-            files = [str(root / owed.name)]
-            condition = f"not file or {real} != root / {literal(owed.name)}"
-        holds = Holds(condition, may_reject=not isinstance(owed, Names), wording=words)
-        return self.explanation(owed.path, holds, *files)
+        if isinstance(owed, Names):
+            files.append(str(real_site().strict / owed.name))
+        if call.result is not None:
+            files.append(_escape(call) if isinstance(owed, Inside) else real_path(call.result))
+        statements = site_statements(real_site(), [call.arguments[1]], files)
+        return self.spelling.setting(statements=statements, definitions=[_FILE_IN])
+
+    def translated(self, call: Call, owed: Owed | None, source: str) -> tuple[writing.Calls, Owed]:
+        """Return the condition for the right file."""
+        named = {"file": f"file_in({source})" if self._gives_record else source}
+        real = "(root / file).resolve()"
+        match owed:
+            case Answers(error=None):  # it has begun to reject the path
+                return named, Holds("file", wording="a path, as before")
+            case Answers(error):
+                return source, Answers(error, may_reject=True, wording="a path or a rejection")
+            case Names(name):
+                condition = f"file and {real} == (root / {literal(name)}).resolve()"
+                return named, Holds(condition, wording=f"the path of {name!r}")
+            case Inside():
+                words = "a path below the root, or a rejection"
+                condition = f"not file or {real}.is_relative_to(root)"
+            case Avoids(None):
+                words = "a rejection"
+                condition = "not file"
+            case _:
+                found = name_of(call.result)
+                words = f"a rejection, or another path than {found!r}"
+                condition = f"not file or {real} != root / {literal(found)}"
+        return named, Holds(condition, may_reject=True, wording=words)
+
+
+def _escape(call: Call) -> str:
+    """Return the absolute path outside the root that a result leads to."""
+    spelled = os.path.normpath(call.result)
+    return real_path(call.result) if is_below(spelled, str(real_site().strict)) else spelled
 
 
 def _is_record(result: object) -> bool:
     return not isinstance(result, os.PathLike | Exception) and bool(parts(result))
 
 
-def _needs(owed: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterator[str]:
+def _needs(call: Call, owed: Owed) -> Iterator[str]:
     """Yield the way in which a path has misled the resolver."""
-    decoded = urllib.parse.unquote(urllib.parse.unquote(owed.path))
-    site = resolver.site
-    if isinstance(owed, Inside) and owed.escape.startswith(str(site.strict)):
+    path = call.arguments[1]
+    decoded = urllib.parse.unquote(urllib.parse.unquote(path))
+    if isinstance(owed, Inside) and _escape(call).startswith(str(real_site().strict)):
         yield "a sibling whose name begins like the root's"
     elif any(link in decoded for link in LINKS):
         yield "a symbolic link"
     elif isinstance(owed, Inside) and ".." not in decoded:
         yield "an absolute path"
-    elif ".." in owed.path:
+    elif ".." in path:
         yield "a parent segment"
     elif ".." in decoded:
         yield "an encoded parent segment"
-    elif decoded != owed.path:
+    elif decoded != path:
         yield "percent-encoding"
 
 
-EXPLAINER: Final = Explainer(assess, explain, explain_sample)
+EXPLAINER: Final = Explainer(
+    lambda failed: assessment(failed.data, failed.error), explain, explain_sample
+)
 
 
 def site_statements(site: Site, paths: Iterable[str], results: Iterable[str]) -> list[str]:

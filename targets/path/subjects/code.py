@@ -1,4 +1,4 @@
-"""The adapter of the user's own resolver, which is selected as `path@MODULE:NAME`."""
+"""The shapes in which the user's own resolver can be called."""
 
 from __future__ import annotations
 
@@ -12,19 +12,16 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.kit.sampling import Sampler, adapter
+from fuzzfarm.targets.kit.sampling import Sampler
+from fuzzfarm.targets.path.checks.expectations import real_site
 from fuzzfarm.targets.path.inputs import mount_prefixes, site
 from fuzzfarm.targets.path.inputs.url_kinds import url_of
-from fuzzfarm.targets.path.interface import Features, ResolverSubject, Trait
-from fuzzfarm.targets.toolkit import attempts
+from fuzzfarm.targets.path.interface import Trait
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
 
-SHAPES: Final = (
-    "resolve(root, url_path), which returns the file's path, and None or an error to reject",
-)
-_SAMPLES: Final = ("hello.txt", "docs/guide.txt", "index.html")
+SAMPLES: Final = ("hello.txt", "docs/guide.txt", "index.html")
 _PUBLIC: Final = frozenset(path for name in site.PUBLIC for path in (f"/{name}", url_of(name)))
 
 
@@ -50,9 +47,9 @@ class Shape:
             return f"Resolver({root}).resolve({path})"
         return f"resolve({path}, {root})"
 
-    def __call__(self, path: str) -> pathlib.Path | None:
+    def __call__(self, root: pathlib.Path, path: str) -> pathlib.Path | None:
         """Return the file for a path, or None if the code rejects it."""
-        attempts.record(path)
+        assert root == self.root, "a process has one test site"
         try:
             result = self.result_for(path)
         except RejectionError as rejection:
@@ -88,17 +85,15 @@ class Shape:
         return self.code(given, root)
 
 
-@adapter("path", SHAPES)
-def adapt(sampler: Sampler) -> ResolverSubject:
-    """Return the user's resolver as a subject."""
+def learn(sampler: Sampler) -> Shape:
+    """Return the shape of the user's resolver."""
     code = sampler.code
-    test_site = site.Site(site.make().base.resolve())
     mount_prefixes.announce([b""])
-    shape = sampler.choose(_fitting(sampler, test_site.strict), code.missing_method())
+    shape = sampler.choose(_fitting(sampler, real_site().strict), code.missing_method())
     # A resolver that forgets to strip the slash looks like one that takes relative paths.
-    evidence = f"it finds {_SAMPLES[0]!r}, but not '/{_SAMPLES[0]}'"
+    evidence = f"it finds {SAMPLES[0]!r}, but not '/{SAMPLES[0]}'"
     sampler.require(Trait.LEADING_SLASH, is_observed=shape.has_slash, evidence=evidence)
-    return ResolverSubject(shape, test_site, code.features(Features))
+    return shape
 
 
 def shape_named(name: str, code: Code, root: pathlib.Path) -> Shape | None:
@@ -113,7 +108,7 @@ def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, Shape]
     for is_root_first, has_slash in itertools.product((True, False), repeat=2):
         shapes = (Shape(code, root, kind, has_slash, is_root_first) for kind in _root_types(code))
         for shape in shapes:
-            if any(_finds(sampler, shape, name) for name in _SAMPLES):
+            if any(_finds(sampler, shape, name) for name in SAMPLES):
                 yield shape.name, shape
                 break  # a new type hint outranks the contract's type, which the samples may pass
 
