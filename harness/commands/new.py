@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 @click.option(
     "--language",
     type=click.Choice(["rust", "go", "c", "javascript"]),
-    help="Write the program that offers your code in this language to the built-in target NAME.",
+    help="Write the program that offers your code in this language to the target or kit NAME.",
 )
 @click.option(
     "--operation",
@@ -132,7 +132,7 @@ def _interfaces_of(target: str, known: Registry) -> Sequence[Interface]:
     }
     if target not in references:
         raise FarmError(
-            f"{target} is no built-in target that tests a program: choose from "
+            f"{target} is no target that tests a program: choose from "
             f"{', '.join(sorted(references))}"
         )
     interfaces: Sequence[Interface] = load(references[target])

@@ -14,10 +14,10 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.tests.own_code import interfaces_of
 from fuzzfarm.targets.toolkit.binaries import cargo_messages
 from fuzzfarm.targets.toolkit.program import settings
 from fuzzfarm.targets.toolkit.program.glue import generated
-from fuzzfarm.targets.toolkit.references import load
 
 TOOLS = {"rust": "cargo", "go": "go", "c": "cc", "javascript": "node"}
 MANIFESTS = {
@@ -287,7 +287,7 @@ def entries(farm):
 def built(farm, entry, target):
     """Build a program as a run would, and return its settings. Any warning fails the test."""
     program = settings.read(entry, farm.project, "")
-    generated.refresh(program, load(f"fuzzfarm.targets.{target}.subjects.program:INTERFACES"))
+    generated.refresh(program, interfaces_of(target))
     options = {"cwd": farm.project, "env": farm.environment(), "capture_output": True, "text": True}
     command = program.build.replace("cc -g", "cc -Wall -g") or "true"
     done = subprocess.run(command, shell=True, check=False, **options)

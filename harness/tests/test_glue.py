@@ -5,10 +5,10 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.tests import programs
+from fuzzfarm.targets.tests.own_code import interfaces_of
 from fuzzfarm.targets.toolkit.program import calling, languages
 from fuzzfarm.targets.toolkit.program.outcomes import ProgramError
 from fuzzfarm.targets.toolkit.program.wire import Request
-from fuzzfarm.targets.toolkit.references import load
 
 pytestmark = pytest.mark.integration
 
@@ -22,7 +22,7 @@ def test_each_glue_builds_without_a_warning_and_lists_its_operations(tmp_path, l
     farm = programs.empty_project(tmp_path, language)
     interfaces = []
     for target in TARGETS:
-        for interface in load(f"fuzzfarm.targets.{target}.subjects.program:INTERFACES"):
+        for interface in interfaces_of(target):
             done = farm.fuzz("new", target, "--language", language, "--operation", interface.name)
             assert done.code == 0, done.stderr
             interfaces.append(interface)
@@ -76,7 +76,7 @@ def test_a_literal_has_the_value_that_was_sent(tmp_path, library):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("rows --language c", "rows is no built-in target that tests a program"),
+        ("rows --language c", "rows is no target that tests a program"),
         ("sql --language c --operation parse", "choose from normalize"),
         ("sql --operation normalize", "add --language"),
         ("sql --language rust", "there is no Cargo.toml here"),

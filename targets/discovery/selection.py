@@ -8,7 +8,7 @@ import fnmatch
 import pathlib
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 from fuzzfarm.targets.discovery import (
     attached_servers,
@@ -171,25 +171,31 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         for item in _on_subjects(pattern, found, check_name, check)
     ]
     if not selected:
-        if kit := next((found.name for found in targets if found.is_kit), None):
-            raise FarmError(
-                f"the kit {kit} has no code to test: name it, as in `fuzz run {kit}@mylib:NAME "
-                f"--save`, or write an adapter with `fuzz new {kit}`"
-            )
-        if too_old := _unsupported(pattern, targets):
-            raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin such a version")
-        if suites := _suites_of(pattern, targets):
-            raise FarmError(
-                f"{pattern.text!r} selects only suites, which run only when named in full: {suites}"
-            )
-        applies = "; ".join(
-            f"{found.name}:{name} applies only to {', '.join(applicable(found, check))}"
-            for found in targets
-            for name, check in found.target.checks.items()
-            if pattern.check is None or fnmatch.fnmatchcase(name, pattern.check)
-        )
-        raise FarmError(f"{pattern.text!r} selects nothing: {applies or FORM}")
+        _explain_nothing(pattern, targets)
     return selected
+
+
+def _explain_nothing(pattern: Pattern, targets: list[Found]) -> NoReturn:
+    """Raise FarmError with the reason why a pattern selects no job."""
+    if all(found.is_kit for found in targets):
+        kit = targets[0].name
+        raise FarmError(
+            f"the kit {kit} has no code to test: name it, as in `fuzz run {kit}@mylib:NAME "
+            f"--save`, or write an adapter with `fuzz new {kit}`"
+        )
+    if too_old := _unsupported(pattern, targets):
+        raise FarmError(f"{pattern.text!r} selects nothing: {too_old}: pin such a version")
+    if suites := _suites_of(pattern, targets):
+        raise FarmError(
+            f"{pattern.text!r} selects only suites, which run only when named in full: {suites}"
+        )
+    applies = "; ".join(
+        f"{found.name}:{name} applies only to {', '.join(applicable(found, check))}"
+        for found in targets
+        for name, check in found.target.checks.items()
+        if pattern.check is None or fnmatch.fnmatchcase(name, pattern.check)
+    )
+    raise FarmError(f"{pattern.text!r} selects nothing: {applies or FORM}")
 
 
 def _with_defaults(

@@ -36,8 +36,6 @@ _BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
 _ERRORS: Final = ("allow", "only_allow")
 _TRAITS: Final = ("provides", "lacks")
 """The lists that every entry may have, in addition to the features of its target."""
-TARGET: Final = "kit-target"
-"""The setting from which a kit learns the name of its target."""
 _METHODS: Final = "methods"
 """The table that an entry may have if the interface of its target lists `OPERATIONS`."""
 
@@ -182,7 +180,7 @@ def _declarations(
     parsed: Any = read(entry_class, table, where, dashes=True)
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
-    settings: dict[str, Any] = {TARGET: subject.of_target} if subject.kit else {}
+    settings: dict[str, Any] = {}
     for key in _ERRORS:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))

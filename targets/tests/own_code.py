@@ -92,3 +92,8 @@ def inputs_of(job, executions):
     mutate, rng = load(inputs.mutate), random.Random(1)
     for _ in range(executions):
         yield mutate(rng.choice(seeds), 1000, rng)
+
+
+def interfaces_of(target):
+    """Return the operations through which a program can be the code of a built-in target."""
+    return load(load(f"fuzzfarm.targets.{target}:TARGET").subjects["code"].interfaces)

@@ -38,7 +38,8 @@ def adapt(tmp_path, monkeypatch):
         importlib.invalidate_caches()
         settings = {"module": module, "qualname": "subject", "own": [module]}
         settings["contract"] = contract.to_record()
-        return load(f"fuzzfarm.targets.{SOURCES[name][0]}.subjects.code:adapt")(settings)
+        target = load(f"fuzzfarm.targets.{SOURCES[name][0]}:TARGET")
+        return load(target.subjects["code"].adapter)(settings)
 
     yield adapted
     for module in modules:

@@ -105,7 +105,10 @@ def _ways(
     if on_base := subject_identity.name_on_base(job.selected, change):
         name = own.name.replace(job.selected.subject_name, f"{CODE}://{on_base}", 1)
         own = dataclasses.replace(own, name=name)
-    harness = today.harness + (() if job.selected.found.built_in else (job.selected.found.folder,))
+    found = job.selected.found
+    if found.is_kit:  # like a built-in target, it judges both versions by today's rules
+        own = dataclasses.replace(own, targets_from=tree.project)
+    harness = today.harness + (() if found.built_in or found.is_kit else (found.folder,))
     missing = tuple(it for it in harness if _is_added(change, it))
     # The base may have a Go function in another file of its package.
     ways = [TargetForm(own, inputs)] if today.is_native or not missing else []

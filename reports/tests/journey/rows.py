@@ -16,6 +16,7 @@ from fuzzfarm.reports.tests.journey.servers import (
     WEB_SERVER,
 )
 from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.kit.api.tests.samples import OF_GUIDE
 
 
 @dataclasses.dataclass(frozen=True)
@@ -215,6 +216,13 @@ def _python(files, selection, listed, **others):
     return Row(files, "pairs.py", selection, listed, "IndexError in pairs.", **others)
 
 
+def _kit(name, code):
+    """Return the files that test some code with one of the guide's kits."""
+    file = f"fuzz_targets/{name}/__init__.py"
+    settings = f'{PROJECT}\n{OF_GUIDE["pyproject.toml"]}subjects.{name} = "{code}"\n'
+    return {"pyproject.toml": settings, file: OF_GUIDE[file]}
+
+
 def _rust():
     files = rust_server.files(("header",))
     files["src/lib.rs"] = files["src/lib.rs"].replace(rust_server.BUG, rust_server.FIX)
@@ -368,6 +376,30 @@ ROWS = {
         bug="fields[0]",
         executions=400,
         minimal_bytes=120,
+        has_line=False,
+    ),
+    "function-kit": Row(
+        {**_kit("header", "pairs:parse_header"), "pairs.py": subjects.HEADER_PARSER},
+        "pairs.py",
+        "header",
+        "header",
+        "breaks the rule values",
+        assertion="assert parse_header(",
+        bug="fields[0]",
+        executions=300,
+        minimal_bytes=4,
+        has_line=False,
+    ),
+    "object-kit": Row(
+        {**_kit("limiter", "pairs:Limiter"), "pairs.py": subjects.LIMITER},
+        "pairs.py",
+        "limiter",
+        "limiter",
+        "breaks the rule allows",
+        assertion="assert limiter.allow(",
+        bug="fields[0]",
+        executions=200,
+        minimal_bytes=70,
         has_line=False,
     ),
     "rust": Row(

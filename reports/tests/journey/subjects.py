@@ -84,3 +84,32 @@ class Store:
     def delete(self, key):
         self.entries.pop(key, None)
 """
+HEADER_PARSER = r"""def parse_header(line):
+    name, colon, value = line.partition(b":")
+    if not colon or b"\r" in value or b"\0" in value:
+        return None
+    if b"\t" not in value:
+        return name.lower(), value.strip(b" ")
+    fields = [b" ", b" \t"]
+    return name.lower(), value.strip(fields[1])
+"""
+LIMITER = """\
+import time
+
+
+class Limiter:
+    def __init__(self, limit, window_ms):
+        self.limit = limit
+        self.window_ms = window_ms
+        self.used = {}
+
+    def allow(self, key, units):
+        if ":" in key:
+            fields = [key.partition(":")[0], key]
+            key = fields[1]
+        slot = key, time.monotonic() * 1000 // self.window_ms
+        if self.used.get(slot, 0) + units > self.limit:
+            return False
+        self.used[slot] = self.used.get(slot, 0) + units
+        return True
+"""

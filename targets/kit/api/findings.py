@@ -52,7 +52,7 @@ def explain(failed: FailedCase) -> Explanation | None:
 
     if is_cheap(failed.error):
         search = Reduction(failed.data, replay, MOST_CALLS * kit.cost**2, lambda _: made or 1)
-        search.run(kit.inputs.simpler, resumes=True)
+        search.run(kit.inputs.simpler)
     return kit.explanation(subject, *best)
 
 

@@ -218,15 +218,21 @@ class Histories(Inputs):
         for step in dict.fromkeys(steps):
             for plainer in self._plainer(step):
                 yield self._format.encode(plainer if each == step else each for each in steps)
-        for fewer in histories.shorter(steps[1:]):
-            # A smaller limit, say, shows the failure only with fewer calls.
+        # A smaller limit, say, shows the failure only with fewer calls, or with smaller ones.
+        for others in itertools.chain(self._levelled(steps[1:]), histories.shorter(steps[1:])):
             for creation in (steps[0], *self._plainer(steps[0])):
-                yield self._format.encode([creation, *fewer])
+                yield self._format.encode([creation, *others])
+
+    def _levelled(self, steps: Sequence[Operation]) -> Iterator[list[Operation]]:
+        """Yield the steps with the first value of one parameter in all of them."""
+        for name in self._names:
+            for at, word in enumerate(self._step(name, FromBytes()).arguments):
+                yield [_with(step, at, word) if step.name == name else step for step in steps]
 
     def _plainer(self, step: Operation) -> Iterator[Operation]:
         for at, parameter in enumerate(self._parameters[step.name]):
             for word in parameter.simpler(step.arguments[at]):
-                yield Operation(step.name, tuple(replaced(step.arguments, at, word)))
+                yield _with(step, at, word)
 
     def _steps(self, data: bytes) -> list[Operation]:
         steps = self._format.decode(data)
@@ -265,6 +271,10 @@ class Histories(Inputs):
         if draw.chance(0.1):
             creation = self._step(NEW, draw)
         return self._format.encode([creation, *steps][:MOST_STEPS])[:max_size]
+
+
+def _with(step: Operation, at: int, word: object) -> Operation:
+    return Operation(step.name, tuple(replaced(step.arguments, at, word)))
 
 
 def _lines(data: bytes) -> list[bytes]:

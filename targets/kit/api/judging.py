@@ -43,6 +43,11 @@ class Equals(Demand):
 
     value: object
 
+    @property
+    def is_exact(self) -> bool:
+        """Whether the kit knows the value, so that having it shows that the code does the task."""
+        return self.value is not None and not isinstance(self.value, Call)
+
     def is_met_by(self, result: Any) -> bool:
         """Return whether a result is the value."""
         expected = self.value.result if isinstance(self.value, Call) else self.value
@@ -94,7 +99,7 @@ class Call:
         with rule:
             if not self._has(outcome):
                 raise self._violation(rule, outcome, symptom)
-        if isinstance(outcome, Equals) and not isinstance(other, Call) and self.result is not None:
+        if isinstance(outcome, Equals) and outcome.is_exact and self.result is not None:
             self.case.has_right_answer = True
 
     def _has(self, outcome: Owed) -> bool:

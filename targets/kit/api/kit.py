@@ -10,9 +10,9 @@ import pathlib
 import traceback
 import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, TypeGuard
 
-from fuzzfarm.targets.kit import describing, program_code, sampling
+from fuzzfarm.targets.kit import program_code, sampling
 from fuzzfarm.targets.kit.api.inputs import MOST_COMPARED_BYTES, Inputs
 from fuzzfarm.targets.kit.api.judging import Case, Equals
 from fuzzfarm.targets.kit.code import Code
@@ -68,6 +68,8 @@ class Kit(Declaration, abc.ABC):
     traits: ClassVar[tuple[str, ...]] = ()
     cost: ClassVar[int] = 1
     """The time that one input takes, relative to a single call."""
+    name = ""
+    """The name of the target, which is known once its module has been imported."""
     operations: Sequence[str] = ()
     """The keys of the setting `methods`."""
 
@@ -129,8 +131,8 @@ class Kit(Declaration, abc.ABC):
     def target(self, module: str) -> Target:
         """Return the target of the module that has this kit as its `TARGET`."""
         reference = f"{module}:TARGET"
-        summary = f"your code: {self.shape}"
-        subject = kit_subject(module.rpartition(".")[2], reference, summary)
+        self.name = module.rpartition(".")[2]
+        subject = kit_subject(self.name, reference, f"your code: {self.shape}")
         is_sensitive = any(rule.severity is Severity.SECURITY for rule in self.rules)
         checks = {
             name: Fuzz(
@@ -156,7 +158,7 @@ class Kit(Declaration, abc.ABC):
             shape = self.learn(sampler)
             return KitSubject(self, sampler.code, shape, sampler.code.features(self.features))
 
-        decorate = sampling.adapter(settings[describing.TARGET], [self.shape], self.imported)
+        decorate = sampling.adapter(self.name, [self.shape], self.imported)
         return decorate(learned)(settings)
 
     def imported(self, settings: Mapping[str, Any]) -> Code:
@@ -204,8 +206,8 @@ class Kit(Declaration, abc.ABC):
                     raise error
                 if case.has_right_answer:
                     return None
-                if isinstance(error, Violation) and isinstance(error.owed, Equals):
-                    wrong = wrong or f"{error.facts}, but the kit expects {error.owed.words}"
+                if isinstance(error, Violation) and _is_exact(error.owed) and not wrong:
+                    wrong = f"{error.facts}, but the kit expects {error.owed.words}"
                 has_answered |= any(call.result is not None for call in case.calls)
         return None if has_answered and not wrong else wrong
 
@@ -265,6 +267,10 @@ class Kit(Declaration, abc.ABC):
 
     def _smaller_claims(self, claim: Claim) -> Iterator[Claim]:
         return (claim._replace(data=data) for data in self.inputs.simpler(claim.data))
+
+
+def _is_exact(owed: object) -> TypeGuard[Equals]:
+    return isinstance(owed, Equals) and owed.is_exact
 
 
 def _is_lazy(function: Check) -> bool:

@@ -6,6 +6,7 @@ import copy
 import dataclasses
 import functools
 from collections.abc import Callable, Mapping
+from typing import Final
 
 from fuzzfarm.targets.kit.api.inputs import WAIT
 from fuzzfarm.targets.kit.api.judging import Case
@@ -14,6 +15,10 @@ from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.program_code import ProgramCode
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.toolkit.program.operations import NEW
+
+MOST_TIMERS: Final = 200
+"""The number of timers of the code after which the rest of a history is skipped."""
+FIRST_PART_S: Final = 2.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -45,10 +50,10 @@ class Player:
         self._case.steps += 1
         if step.name == NEW:
             self._case.call(NEW, step.arguments, self._create)
-        elif self.instance is None:
-            return  # the code has rejected the arguments of its constructor
+        elif self.instance is None or self._timeline.timer_count > MOST_TIMERS:
+            return  # the code has rejected the arguments of its constructor, or the history is cut
         elif step.name == WAIT:
-            self._timeline.wait(step.arguments[0] / 1000)
+            self._wait(step.arguments[0] / 1000)
         elif step.name in self._shape.methods:
             method = getattr(self.instance.value, self._shape.methods[step.name])
             time_ms = round(self._timeline.elapsed_s * 1000)
@@ -60,6 +65,18 @@ class Player:
         self._case.steps += 1
         if self.instance is not None:
             self.instance.close()
+
+    def _wait(self, seconds: float) -> None:
+        """Let time pass in growing parts, so that an hour of periodic timers is no hang."""
+        timeline = self._timeline
+        end_s = timeline.elapsed_s + seconds
+        part_s = FIRST_PART_S
+        while timeline.elapsed_s + part_s < end_s:
+            timeline.wait(part_s)
+            if timeline.timer_count > MOST_TIMERS:
+                return
+            part_s *= 4
+        timeline.wait(seconds if part_s == FIRST_PART_S else end_s - timeline.elapsed_s)
 
     def _create(self, *arguments: object) -> None:
         life = self._shape.life

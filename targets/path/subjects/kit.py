@@ -39,6 +39,7 @@ def resolve(root: str, url_path: str) -> None:
 
 
 class _ResolverKit(FunctionKit):
+    name = "path"
     is_built_in = True
     traits = tuple(Trait)
 

@@ -1,17 +1,19 @@
 """A user's application gets the rules for ranges, and a resolver every type of outside file."""
 
+import pathlib
 import random
 import re
 import sys
 
 import pytest
 
-from fuzzfarm.targets.path.checks import contain, rules, serve
-from fuzzfarm.targets.path.inputs import examples, site
+from fuzzfarm.targets.path.checks import rules, serve
+from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.grammar import PATHS
 from fuzzfarm.targets.path.inputs.spellings import TYPES
-from fuzzfarm.targets.path.interface import Features, ResolverSubject
 from fuzzfarm.targets.path.subjects.attached import attach
+from fuzzfarm.targets.path.subjects.kit import KIT
+from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 APPLICATION = """
@@ -79,29 +81,23 @@ def test_a_correct_application_passes(application, edit):
     assert server.monitor.files == ([] if "if True or" in edit else [b"/assets/logo.svg"])
 
 
-def resolver_that_trusts(pattern):
-    made = site.make()
-
-    def resolve(path):
-        file = made.strict / path.lstrip("/")
-        if not file.is_file():
-            return None
-        is_inside = file.resolve().is_relative_to(made.strict.resolve())
-        return file if is_inside or re.search(pattern, path) else None
-
-    return ResolverSubject(resolve, made, Features())
+def trusts_odd_types(root, path):
+    file = pathlib.Path(root, path.lstrip("/"))
+    if not file.is_file():
+        return None
+    is_inside = file.resolve().is_relative_to(root)
+    return file if is_inside or re.search(r"\.(php|xyzzy)$", path) else None
 
 
 def test_the_compared_examples_aim_at_scripts_outside_the_root():
-    resolver = resolver_that_trusts(r"\.php$")
     (data,) = [url.encode() for url in examples.of_each_type() if url.endswith(".php")]
     with pytest.raises(Violation, match="leaves the root"):
-        contain.check(data, resolver)
+        KIT.run("contain", data, own_code.jobs("path", trusts_odd_types)[1])
 
 
 def test_a_type_that_no_list_has_is_planted():
     with pytest.raises(Violation, match="leaves the root"):
-        contain.check(b"/../secret.xyzzy", resolver_that_trusts(r"\.xyzzy$"))
+        KIT.run("contain", b"/../secret.xyzzy", own_code.jobs("path", trusts_odd_types)[1])
 
 
 def test_a_run_draws_every_usual_type():

@@ -7,8 +7,8 @@ import urllib.parse
 
 import pytest
 
-from fuzzfarm.targets.path.checks.right_file import require_served
 from fuzzfarm.targets.path.inputs import request, site
+from fuzzfarm.targets.path.subjects.kit import KIT
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, jobs
 
@@ -113,9 +113,9 @@ def test_encoded_dots_lead_out_of_the_root_directly_and_after_a_link():
 @pytest.mark.integration
 def test_a_plus_sign_is_no_space():
     request = b"/plus+and%26.txt"
-    require_served(request, jobs("path", by_real_path, "decodes")[1])
+    KIT.run("serve", request, jobs("path", by_real_path, "decodes")[1])
     with pytest.raises(AssertionError, match="gives another path"):
-        require_served(request, jobs("path", decodes_as_form, "decodes")[1])
+        KIT.run("serve", request, jobs("path", decodes_as_form, "decodes")[1])
 
 
 def is_safe(root, url):

@@ -16,6 +16,7 @@ from fuzzfarm.targets.path.inputs.site import Site
 from fuzzfarm.targets.path.reference.resolver import Resolver
 from fuzzfarm.targets.path.subjects import reference
 from fuzzfarm.targets.path.subjects.code_trials import TRIALS
+from fuzzfarm.targets.path.subjects.kit import KIT
 from fuzzfarm.targets.path.tests.test_path_own_code import (
     by_prefix,
     by_real_path,
@@ -89,16 +90,16 @@ def test_an_excused_resolver_passes(code):
 @pytest.mark.parametrize(
     ("code", "check", "url"),
     [
-        (checks_another_path, contain, b"/link-dir/../secret.txt"),
-        (by_prefix, contain, b"/link-docs/../../www_private/secret.txt"),
-        (falls_back_too_often, serve, b"/docs/deep/page.html"),
-        (takes_any_index, serve, b"/bare/"),
-        (decodes_after_dots, serve, b"/bare/../per%2541.txt"),
+        (checks_another_path, "contain", b"/link-dir/../secret.txt"),
+        (by_prefix, "contain", b"/link-docs/../../www_private/secret.txt"),
+        (falls_back_too_often, "serve", b"/docs/deep/page.html"),
+        (takes_any_index, "serve", b"/bare/"),
+        (decodes_after_dots, "serve", b"/bare/../per%2541.txt"),
     ],
 )
 def test_an_excuse_hides_no_wrong_answer(code, check, url):
     with pytest.raises(Violation):
-        check.check(url, own_code.jobs("path", code)[1])
+        KIT.run(check, url, own_code.jobs("path", code)[1])
 
 
 def test_the_examples_pass_on_the_reference():

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from fuzzfarm.targets.tests.own_code import interfaces_of
 from fuzzfarm.targets.toolkit.program import settings, together, wire
 from fuzzfarm.targets.toolkit.program.wire import MalformedError, Request, Status
-from fuzzfarm.targets.toolkit.references import load
 
 PAGE = pathlib.Path(__file__).resolve().parents[4] / "docs/reference/programs.md"
 TARGETS = ("sql", "resp", "path", "mysql", "wasm", "kv", "gossip", "scheduler")
@@ -84,7 +84,7 @@ def test_the_example_in_the_reference_is_valid():
 @pytest.mark.parametrize("target", TARGETS)
 def test_the_reference_has_each_operation_and_marks_the_optional_ones(target):
     text = PAGE.read_text().partition("## Operations")[2]
-    for interface in load(f"fuzzfarm.targets.{target}.subjects.program:INTERFACES"):
+    for interface in interfaces_of(target):
         for operation in interface.operations:
             assert f"`{operation.name}`" in text
             assert (f"*`{operation.name}`*" in text) == operation.is_optional
