@@ -167,8 +167,8 @@ class Case:
     calls: list[Call] = dataclasses.field(default_factory=list)
     steps: int = 0
     """The number of steps of a history that have begun."""
-    accident: BaseException | None = None
-    """The exception that the code has raised, unless that was a rejection."""
+    is_unanswered: bool = False
+    """Whether the last call is running, or has raised an exception that is no rejection."""
     has_right_answer: bool = False
     """Whether some result was exactly the value that it owed."""
 
@@ -190,13 +190,15 @@ class Case:
             return call
         self.calls.append(call)  # a finding needs the call that never returns
         given = [*map(_copied, values_of(arguments))]
+        self.is_unanswered = True
         try:
             call.result = perform(*given)
         except RejectionError as rejection:
             call.error = rejection
         except Exception as error:
-            call.error = self.accident = error
+            call.error = error
             raise
+        self.is_unanswered = False
         return call
 
 

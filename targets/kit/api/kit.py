@@ -6,6 +6,7 @@ import abc
 import dataclasses
 import functools
 import inspect
+import os
 import pathlib
 import traceback
 import types
@@ -20,11 +21,12 @@ from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.sampling import Sampler
 from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import attempts, drawing, features
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation
 from fuzzfarm.targets.toolkit.kinds import CODE, Declaration, Fuzz, Target, kit_subject
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Hang, Violation
 from fuzzfarm.targets.toolkit.program import settings as program_settings
 from fuzzfarm.targets.toolkit.program.operations import Interface
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
@@ -175,12 +177,14 @@ class Kit(Declaration, abc.ABC):
         """Call the case's check. Raise FarmError if the kit itself is the cause of an exception."""
         try:
             self.checks[case.check](*arguments)
-        except (Violation, FarmError, MemoryError):
-            raise
-        except Exception as error:
-            if error is case.accident or self.is_built_in:
+        except (Exception, Hang) as error:
+            if self.is_built_in or isinstance(error, FarmError):
                 raise
-            raise _mistake(error, case) from error
+            if case.is_unanswered or isinstance(error, Violation):
+                # A finding must not point to the kit, which is the same for every version.
+                error.__traceback__ = _below_check(error.__traceback__)
+                raise
+            raise _mistake(error, case, self.checks[case.check].__code__.co_filename) from None
 
     def require_fit(self, sampler: Sampler, shape: Any) -> None:
         """Raise MisfitError unless some sample shows that the code does the kit's task.
@@ -278,16 +282,25 @@ def _is_lazy(function: Check) -> bool:
     return inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function)
 
 
-def _mistake(error: Exception, case: Case) -> Exception:
+def _below_check(entry: types.TracebackType | None) -> types.TracebackType | None:
+    """Return a traceback from where the check has called back into this package."""
+    entry = entry and entry.tb_next
+    while entry is not None and not entry.tb_frame.f_code.co_filename.startswith(_FOLDER):
+        entry = entry.tb_next
+    return entry
+
+
+def _mistake(error: BaseException, case: Case, file: str) -> Exception:
     """Return the violation for a failed `assert` of a check, or else the error for its author."""
     frames = traceback.extract_tb(error.__traceback__)
-    own = [frame for frame in frames if not frame.filename.startswith((_FOLDER, "<"))]
+    own = [frame for frame in frames if frame.filename == file]
     place = (own or frames)[-1]
     last = case.calls[-1] if case.calls else None
     if isinstance(error, AssertionError):
         return Violation(f"`{place.line}` fails", str(last), check=case.check, facts=last)
     after = f" after {last}" if last else ""
-    return FarmError(
-        f"the kit raises {type(error).__name__}: {one_line(error)} at {place.filename}:"
-        f"{place.lineno}{after}: make its check handle that"
-    )
+    problem = f"raises {type(error).__name__}: {one_line(error)}"
+    if isinstance(error, Hang):
+        problem = "takes too long"
+    where = f"{os.path.relpath(place.filename, project_root())}:{place.lineno}"
+    return FarmError(f"the kit {problem} at {where}{after}: correct its check")

@@ -40,6 +40,7 @@ def test_code_that_does_not_fit_is_not_accused(tmp_path, selection, message):
     [
         ("valid[2]", "valid[3]", "the kit raises IndexError: no such group at "),
         ("call.owes(STRICT, Rejects())", "call.owes(STRICT, Rejects()); 1 / 0", "ZeroDivision"),
+        ("call = parse(line)", "call = parse(line)\n    while len(line) > 40: pass", "too long"),
         ("Equals((", "((", "is no outcome: use Equals(VALUE)"),
         ("result[1]", "value", "name 'value' is not defined"),
         ("draw.integer(1, 4)", "draw.number(1, 4)", "__init__.py:"),

@@ -18,7 +18,8 @@ LIMITERS = {
     ),
     "go": (
         "slot := time.Now().UnixMilli() / l.windowMs\n"
-        "if slot != l.slot { l.slot, l.used = slot, 0 }\nl.used += units\nreturn l.used <= l.limit, nil",
+        "if slot != l.slot { l.slot, l.used = slot, 0 }\n"
+        "l.used += units\nreturn l.used <= l.limit, nil",
         ('\t"strings"\n', '\t"strings"\n\t"time"\n'),
         ("struct{}", "struct{ limit, windowMs, slot, used int64 }"),
         ("&Limiter{}", "&Limiter{limit: limit, windowMs: windowMs}"),
@@ -65,7 +66,9 @@ def test_a_limiter_that_forgets_the_key_is_found_in_virtual_time(tmp_path, langu
     assert done.stdout.count("breaks the rule allows") == 1
     assert "1 new crash" in done.stdout
     assert "expected: true" in done.stdout
-    assert 2 <= done.stdout.partition("new, confirmed")[2].count("allow(") <= 3
+    finding = done.stdout.partition("new, confirmed")[2].partition("expected:")[0]
+    assert finding.count("allow(") == 2
+    assert "fuzz_targets" not in done.stdout
 
 
 @pytest.mark.parametrize(
