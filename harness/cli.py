@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from fuzzfarm.harness.planning.project_python import entry
-from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support import entry_points
 from fuzzfarm.targets.support import descriptors, status_line
 
 SUMMARIZED = ("run", "diff", "gate", "nightly")
@@ -15,7 +15,7 @@ WITH_PROGRESS = ("run", "diff", "gate", "suggest", "coverage", "doctor", "list")
 
 def main() -> int:
     """Run `fuzz` and return its exit code."""
-    return signals.run(_main, held=any(verb in SUMMARIZED for verb in sys.argv[1:2]))
+    return entry_points.run("fuzz", _main, held=any(verb in SUMMARIZED for verb in sys.argv[1:2]))
 
 
 def _main() -> int:
@@ -29,8 +29,7 @@ def _main() -> int:
 
 
 def _run_command() -> int:
-    if (code := entry.enter("fuzz", "fuzzfarm.harness")) is not None:
-        return code
+    entry.enter("fuzz", "fuzzfarm.harness")
     from fuzzfarm.harness.support import early_start
 
     verb = "".join(sys.argv[1:2])

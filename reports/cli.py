@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from fuzzfarm.harness.planning.project_python import entry
-from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support import entry_points
 
 
 def main() -> int:
     """Run `reports` and return its exit code."""
-    return signals.run(_main)
+    return entry_points.run("reports", _main)
 
 
 def _main() -> int:
-    if (code := entry.enter("reports", "fuzzfarm.reports")) is not None:
-        return code
+    entry.enter("reports", "fuzzfarm.reports")
     from fuzzfarm.harness.workers import startup
 
     startup.begin()

@@ -5,13 +5,13 @@ from __future__ import annotations
 import sys
 
 from fuzzfarm.harness.planning.project_python import entry
-from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support import entry_points
 from fuzzfarm.targets.support import descriptors, status_line
 
 
 def main() -> int:
     """Run `triage` and return its exit code."""
-    return signals.run(_main)
+    return entry_points.run("triage", _main)
 
 
 def _main() -> int:
@@ -25,8 +25,7 @@ def _main() -> int:
 
 
 def _run_command() -> int:
-    if (code := entry.enter("triage", "fuzzfarm.triage")) is not None:
-        return code
+    entry.enter("triage", "fuzzfarm.triage")
     from fuzzfarm.harness.workers import startup
 
     startup.begin()

@@ -5,17 +5,21 @@ A user error is printed as one line. An internal error prints a traceback and ex
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import io
 import os
 import sys
 import traceback
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import click
 
+from fuzzfarm.harness.support import json_errors
 from fuzzfarm.targets.support import deadlines, descriptors, output_streams
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.output_streams import Guard
 from fuzzfarm.targets.support.secrets import masking
 
 SHRUNK = 4
@@ -27,7 +31,8 @@ INTERRUPTED = 130
 NOBODY_READS = 141
 """Exit code when stdout's reader has exited (`triage list | head -1`), by shell convention."""
 
-
+_INTERRUPTION = "the command was interrupted"
+_OUR_BUG = "this is a bug in fuzzfarm, not in the code under test; please report the traceback"
 _FULL = (errno.ENOSPC, errno.EDQUOT)
 _ELSEWHERE = "or choose another location, e.g. with --home DIR"
 _REMEDIES = {
@@ -42,6 +47,14 @@ _REMEDIES = {
 
 class InternalError(Exception):
     """A child process hit a bug in fuzzfarm. The message is the child's traceback."""
+
+
+class _Ending(NamedTuple):
+    """The report of an error. Only a bug in fuzzfarm has a traceback."""
+
+    message: str
+    exit_code: int
+    trace: str = ""
 
 
 def is_full(error: Exception) -> bool:
@@ -74,36 +87,41 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
     This function never raises. If the command returns an int, that is the exit code. A `FarmError`,
     or a system error that `system_problem` recognizes, is printed as one line on stderr and exits
     with the error's code. A usage error exits with code 2. Any other exception is a bug in
-    fuzzfarm, which prints a traceback and exits with code 70. All output is masked and escaped (see
-    `output_streams`).
+    fuzzfarm, which prints a traceback and exits with code 70. If the arguments ask for JSON, each
+    error is also printed on stdout. All output is masked and escaped (see `output_streams`).
     """
+    name = command.name or "fuzz"
+    arguments = sys.argv[1:] if args is None else args
+    with _guarded_streams() as (stdout, stderr):
+        code = _exit_code(command, name, arguments)
+        is_unanswered = code not in (0, NOBODY_READS) and not stdout.last_line
+        if is_unanswered and json_errors.is_wanted(name, arguments):
+            # The command has printed its own message, and returned the code.
+            message = stderr.last_line.removeprefix(f"{name}: ") or "the command has failed"
+            json_errors.report(_INTERRUPTION if code == INTERRUPTED else message, code)
+        return code
+
+
+def report_early(name: str, arguments: Sequence[str], error: BaseException) -> int:
+    """Report an error from before a command's start as `run` would, and return the exit code."""
+    with _guarded_streams():
+        return _report(name, arguments, error)
+
+
+def _guarded_streams() -> contextlib.AbstractContextManager[tuple[Guard, Guard]]:
     descriptors.open_closed_streams()
     if isinstance(sys.stdout, io.TextIOWrapper):  # the terminal may not support every character
         sys.stdout.reconfigure(errors="backslashreplace")
-    with output_streams.guarded():
-        return _exit_code(command, args)
+    return output_streams.guarded()
 
 
-def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
-    name = command.name or "fuzz"
+def _exit_code(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     stdout = sys.stdout
     try:
         masking.begin()
         _require_valid_deadline_factor()
-        code = command.main(
-            args=None if args is None else list(args), prog_name=name, standalone_mode=False
-        )
+        code = command.main(args=list(arguments), prog_name=name, standalone_mode=False)
         sys.stdout.flush()
-    except FarmError as mistake:
-        _print_error(f"{name}: {_in_users_terms(' '.join(str(mistake).split()), args)}")
-        return mistake.exit_code
-    except click.ClickException as mistake:
-        mistake.show()
-        return mistake.exit_code
-    except (KeyboardInterrupt, click.Abort) as stop:
-        if not isinstance(stop.__cause__, EOFError):  # click raises Abort for Ctrl-C and EOF
-            return INTERRUPTED
-        return _report_internal_error(name)
     except BrokenPipeError:
         return _discard_stdout()
     except SystemExit as leave:
@@ -111,13 +129,39 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
         if sys.stdout is not stdout:
             return _discard_stdout()
         return leave.code if isinstance(leave.code, int) else int(leave.code is not None)
-    except Exception as error:  # anything but a system error is a bug in fuzzfarm
-        if message := system_problem(error):
-            _print_error(f"{name}: {message}")
-            _drop_unwritten()
-            return FarmError.exit_code
-        return _report_internal_error(name)
+    except (Exception, KeyboardInterrupt) as error:
+        return _report(name, arguments, error)
     return code if isinstance(code, int) else 0
+
+
+def _report(name: str, arguments: Sequence[str], error: BaseException) -> int:
+    """Print the error that has ended a command, and return the exit code."""
+    message, code, trace = _described(error, arguments)
+    # JSON comes first, so that the last line of a log with both streams is the readable one.
+    if json_errors.is_wanted(name, arguments):
+        json_errors.report(message, code, trace)
+    if isinstance(error, click.ClickException):
+        error.show()
+    elif trace:
+        sys.stderr.write(trace)
+        _print_error(f"{name}: {message} above")
+    elif code != INTERRUPTED:
+        _print_error(f"{name}: {message}")
+    _drop_unwritten()
+    return code
+
+
+def _described(error: BaseException, arguments: Sequence[str]) -> _Ending:
+    if isinstance(error, FarmError):
+        return _Ending(_in_users_terms(" ".join(str(error).split()), arguments), error.exit_code)
+    if isinstance(error, click.ClickException):
+        return _Ending(error.format_message(), error.exit_code)
+    is_end_of_input = isinstance(error.__cause__, EOFError)  # click raises Abort for that too
+    if isinstance(error, KeyboardInterrupt | click.Abort) and not is_end_of_input:
+        return _Ending(_INTERRUPTION, INTERRUPTED)
+    if isinstance(error, Exception) and (problem := system_problem(error)):
+        return _Ending(problem, FarmError.exit_code)
+    return _Ending(_OUR_BUG, BROKEN, "".join(traceback.format_exception(error)))
 
 
 def _require_valid_deadline_factor() -> None:
@@ -125,25 +169,15 @@ def _require_valid_deadline_factor() -> None:
         raise FarmError(problem)
 
 
-def _in_users_terms(message: str, args: Sequence[str] | None) -> str:
+def _in_users_terms(message: str, arguments: Sequence[str]) -> str:
     """Return a message without internal names of jobs, unless the user has typed such a name."""
     if "://" not in message:
         return message
     from fuzzfarm.targets.discovery.own_code import with_short_names  # it would delay every start
 
-    typed = sys.argv[1:] if args is None else args
-    if any(with_short_names(word) != word for word in typed):
+    if any(with_short_names(word) != word for word in arguments):
         return message
     return with_short_names(message)
-
-
-def _report_internal_error(name: str) -> int:
-    traceback.print_exc()
-    _print_error(
-        f"{name}: this is a bug in fuzzfarm, not in the code under test; please report the "
-        "traceback above"
-    )
-    return BROKEN
 
 
 def _drop_unwritten() -> None:

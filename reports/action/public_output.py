@@ -11,6 +11,7 @@ from fuzzfarm.harness.events.events import CrashFound, RunStarted, from_json
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.revisions.gate.console import GateConsole
+from fuzzfarm.harness.support import json_errors
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.privacy import ARCHIVE, FOLDER
 from fuzzfarm.reports.action.public_events import LIVE, PublicLog
@@ -31,7 +32,8 @@ class PublicOutput:
         try:
             entry = from_json(line)
         except ValueError:
-            (self.held.append if self._is_running else sys.stderr.write)(line)
+            if not json_errors.is_error(line):  # the same message follows as text
+                (self.held.append if self._is_running else sys.stderr.write)(line)
             return
         self._is_running = True
         if isinstance(entry.event, LIVE):

@@ -42,6 +42,8 @@ class Guard:
     def __init__(self, stream: TextIO) -> None:
         self.stream = stream
         self.buffer = _Documents(self)
+        self.last_line = ""
+        """The latest line with any text that has been written."""
         self._waiting = ""
         self._line = ""
 
@@ -71,6 +73,7 @@ class Guard:
         """Prepare to write `text`, and escape a workflow command that it would complete."""
         if text:
             status_line.give_way(text)
+            self.last_line = text.rstrip().rpartition("\n")[2] or self.last_line
         line = self._line
         if line:
             line = escaping.without_commands(line)
@@ -112,11 +115,11 @@ def install() -> tuple[Guard, Guard]:
 
 
 @contextlib.contextmanager
-def guarded() -> Iterator[None]:
-    """Guard stdout and stderr inside the block."""
+def guarded() -> Iterator[tuple[Guard, Guard]]:
+    """Guard stdout and stderr inside the block, and yield the guards."""
     before, guards = (sys.stdout, sys.stderr), install()
     try:
-        yield
+        yield guards
     finally:
         sys.stdout, sys.stderr = before
         for guard in guards:

@@ -11,6 +11,7 @@ import click
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support import json_errors
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.github.lines import Done
 from fuzzfarm.triage.text import safe
@@ -65,7 +66,11 @@ class FilingOutput:
                 for position, crash in enumerate((done.crash, *done.others))
             ]
             record = {"repo": self._repo, "done": self._yes, "actions": actions}
-            click.echo(self._hide(json.dumps(record, indent=1)))
+            text = self._hide(json.dumps(record, indent=1))
+            if is_complete:
+                click.echo(text)
+            else:
+                json_errors.include(json.loads(text))
         if not is_complete and not counts:
             return
         summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"

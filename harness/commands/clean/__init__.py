@@ -13,6 +13,7 @@ import click
 
 from fuzzfarm.harness.commands.options import help_texts
 from fuzzfarm.harness.commands.options.durations import DAYS
+from fuzzfarm.harness.support import json_errors
 from fuzzfarm.harness.support.home import DEFAULT, Home, default_root, find_home
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -68,16 +69,20 @@ def command(
         if folder.is_symlink():
             click.echo(f"left out: {str(folder)!r} is a symbolic link", err=True)
     items = list(clean(store, older_than * 86400, keep, dry_run=dry_run))
+    failed = [item.path for item in items if item.failed]
     if as_json:
         record = {
             "dry_run": dry_run,
             "freed_bytes": sum(item.size_bytes for item in items),
             "items": [dataclasses.asdict(item) for item in items],
         }
-        click.echo(json.dumps(record, indent=2))
+        if failed:
+            json_errors.include(record)
+        else:
+            click.echo(json.dumps(record, indent=2))
     else:
         click.echo("\n".join(_lines(items, dry_run)))
-    if failed := [item.path for item in items if item.failed]:
+    if failed:
         more = f" and {len(failed) - 1} more" if failed[1:] else ""
         raise FarmError(
             f"{failed[0]}{more} could not be removed: check the owner and the permissions"

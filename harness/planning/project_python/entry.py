@@ -14,39 +14,38 @@ from fuzzfarm.targets.support import farm_packages
 _NEED_NO_PROJECT = frozenset(("-h", "--help", "--version"))
 
 
-def enter(program: str, package: str) -> int | None:
+def enter(program: str, package: str) -> None:
     """Replace this process with the same command in the project's interpreter, if there is one.
 
-    `package` has the module `cli` of the program. Return None if the command is to go on in this
-    process, or else the exit code of an error that has been printed.
+    `package` has the module `cli` of the program. Return if the command is to go on in this
+    process. Raise FarmError if the project's interpreter cannot be used.
     """
-    code = _switch(program, package)
-    if code is None and os.path.isdir(f"{finding.state_directory()}/instrumented"):
+    _switch(program, package)
+    if os.path.isdir(f"{finding.state_directory()}/instrumented"):
         import pathlib
 
         from fuzzfarm.harness.support.home import Home
 
         Home(pathlib.Path(finding.state_directory())).expose_instrumented()
-    return code
 
 
-def _switch(program: str, package: str) -> int | None:
+def _switch(program: str, package: str) -> None:
     named = finding.take_option(sys.argv, "--python")
     farm_packages.prefer_own_libraries()
     if farm_packages.folders() and named is None:  # this is already the project's interpreter
-        return None
+        return
     if not sys.argv[1:] or not _NEED_NO_PROJECT.isdisjoint(sys.argv):
-        return None
+        return
     if named is None and (program == "triage" or sys.argv[1] == "replay"):
         named = finding.remembered()
     elif sys.argv[1] == "run":
         finding.remember(None)
     found = named if named is not None else finding.environment()
     if found is None:
-        return None
+        return
     from fuzzfarm.harness.planning.project_python import switch
 
-    return switch.continue_in(found, program, package, is_named=named is not None)
+    switch.continue_in(found, program, package, is_named=named is not None)
 
 
 def description() -> str:

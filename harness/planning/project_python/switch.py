@@ -23,37 +23,34 @@ from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import farm_packages, status_line
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.support.escaping import for_terminal
 
 _PROGRAM = "import sys; sys.argv[0] = {!r}; from {}.cli import main; sys.exit(main())"
 
 
-def continue_in(given: str, program: str, package: str, *, is_named: bool) -> int | None:
+def continue_in(given: str, program: str, package: str, *, is_named: bool) -> None:
     """Replace this process with the command in the given environment.
 
-    Return None if the farm is installed there, or else the exit code of an error that was printed.
+    Return if the farm is installed there. Raise FarmError if the environment cannot be used.
     """
     try:
         if not is_named and _has_project():
-            return None
+            return
         python = probe(given)
         if is_named and sys.argv[1] == "run":
             finding.remember(python.executable)
         if python.is_current:
-            return None
+            return
         variables = variables_for(python)
-    except FarmError as error:
-        status_line.stop()
-        if not signals.received():
-            print(for_terminal(f"{program}: {error}"), file=sys.stderr)
-        return signals.INTERRUPTED if signals.received() else error.exit_code
+    except FarmError:
+        signals.release()  # a signal may have caused the error, by ending a child process
+        raise
     status_line.stop()
     # The new process unblocks these signals once it has its handlers.
     signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     if signals.received():
-        return signals.INTERRUPTED
+        raise KeyboardInterrupt
     words = [python.executable, "-P", "-c", _PROGRAM.format(program, package), *sys.argv[1:]]
-    return os.execve(python.executable, words, variables)
+    os.execve(python.executable, words, variables)
 
 
 def variables_for(python: Interpreter) -> dict[str, str]:
