@@ -73,8 +73,7 @@ MINIMIZE = python_program("fuzzfarm.harness.workers.minimize")
 
 
 def subject_digest(selected: Selected) -> str:
-    """Return a digest of the subject's modules, or "" if they were installed from a package
-    index."""
+    """Return a digest of the subject's modules, or "" if they are an unedited release."""
     from fuzzfarm.harness.engines import source_digest  # it reads metadata, which is slow to import
 
     subject = selected.subject

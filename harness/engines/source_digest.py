@@ -4,6 +4,7 @@ its code.
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import functools
 import hashlib
@@ -38,16 +39,46 @@ def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ..
     `sys.path`.
 
     `package` is the distribution that contains the modules. If it was installed from a package
-    index, its version identifies the code, and the digest is empty. If no module is found, the
-    digest covers all code in the folder from which the package was installed.
+    index, its version identifies the code, and the digest covers only the files that have been
+    edited since. If no module is found, the digest covers all code in the folder from which the
+    package was installed.
     """
     folder = None if package is None else installed_from(package)
     if package is not None and folder is None:
-        return ""
+        return of_files(_edited_files(package))
     own = [] if folder is None else [folder, folder / "src"]
     roots = [*own, *map(pathlib.Path, (*folders, *sys.path))]
     found = [path for name in modules for path in _module(name, roots)] or own[:1]
     return of_files(_with_local_imports(found, roots))
+
+
+def _edited_files(package: str) -> list[pathlib.Path]:
+    """Return the Python files of a distribution that differ from the installer's record."""
+    try:
+        files = importlib.metadata.files(package) or []
+    except importlib.metadata.PackageNotFoundError:
+        return []
+    record = next((file for file in files if file.match("*.dist-info/RECORD")), None)
+    if record is None:
+        return []
+    installed_ns = pathlib.Path(record.locate()).stat().st_mtime_ns
+    edited = []
+    for file in files:
+        if file.suffix != ".py" or file.hash is None or file.hash.mode != "sha256":
+            continue
+        path = pathlib.Path(file.locate())
+        with contextlib.suppress(OSError):
+            # Installers write the record last, and hashing every file would delay each command.
+            if (
+                path.stat().st_mtime_ns >= installed_ns
+                and _hash_for_record(path) != file.hash.value
+            ):
+                edited.append(path)
+    return edited
+
+
+def _hash_for_record(path: pathlib.Path) -> str:
+    return base64.urlsafe_b64encode(hashlib.sha256(path.read_bytes()).digest()).decode().rstrip("=")
 
 
 def _with_local_imports(

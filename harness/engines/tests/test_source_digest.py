@@ -37,3 +37,21 @@ def test_the_digest_follows_the_data_of_packages(tmp_path, name, has_git, counts
         git(tmp_path, "init", "-q")
     pairs = zip(digests("1"), digests("2"), strict=True)
     assert [before != after for before, after in pairs] == [counts] * 3
+
+
+def test_an_installed_release_has_a_digest_only_while_it_is_edited(tmp_path, monkeypatch):
+    site = tmp_path / "site-packages"
+    record = (
+        "till.py,sha256=47DEQpj8HBSa-_TImW-5JCeuQeRkm5NMpJWZG3hSuFU,0\ntill-1.dist-info/RECORD,,\n"
+    )
+    metadata = "Name: till\nVersion: 1\n"
+    write(site, {"till-1.dist-info/METADATA": metadata, "till-1.dist-info/RECORD": record})
+    monkeypatch.syspath_prepend(site)
+
+    def digest(code):
+        (site / "till.py").write_text(code)
+        return source_digest.digest.__wrapped__("till", ("till",), ())
+
+    assert digest("") == ""
+    assert "" != digest("half_fixed = True") != digest("fixed = True") != ""
+    assert digest("") == ""
