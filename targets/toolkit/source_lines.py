@@ -66,6 +66,7 @@ class LastLine:
     _returns: dict[FrameType, int] = dataclasses.field(default_factory=dict)
     """The line of each frame's `return`, after which `with` and `finally` run further lines."""
     _result: object = None
+    _has_timed_out: bool = False
 
     def is_own(self, frame: FrameType) -> bool:
         """Return whether a frame runs code of the modules."""
@@ -88,12 +89,14 @@ class LastLine:
             return None
         if not self._depth:
             self._result = None
+            self._has_timed_out = False
         self._depth += 1
         return self._on_event
 
     def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
         if event == "exception":
             kind, _, entry = argument
+            self._has_timed_out |= issubclass(kind, TimeoutError)
             if not issubclass(kind, StopIteration):  # that is how an awaited call returns
                 self._raised[frame] = entry
                 self._returns.pop(frame, None)
@@ -120,6 +123,8 @@ class LastLine:
         if raised is not None:
             frames = traceback.walk_tb(raised)
             own = [(inner, line) for inner, line in frames if self.is_own(inner)]
+            if self._has_timed_out:
+                own = _up_to_waiting_caller(own)
             inner, line = own[-1] if own else (frame, frame.f_lineno)
             self.found = SourceLine.of(inner, line, Part.RAISED)
             self._result = None
@@ -127,6 +132,18 @@ class LastLine:
             # A wrapper that only passes a result on says less than the function that made it.
             self.found = SourceLine.of(frame, last_line, Part.RETURNED)
             self._result = result
+
+
+def _up_to_waiting_caller(calls: list[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:
+    """Drop the calls within the file that has timed out, because every wait ends in that file.
+
+    A caller without a branch has only passed the call on, so the decision to wait was not its own.
+    """
+    files = [frame.f_code.co_filename for frame, _ in calls]
+    callers = calls[: files.index(files[-1])] if calls else []
+    if callers and any("_IF_" in it.opname for it in dis.get_instructions(callers[-1][0].f_code)):
+        return callers
+    return calls
 
 
 def _is_returning(frame: FrameType) -> bool:

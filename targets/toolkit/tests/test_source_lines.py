@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import socket
 
 import pytest
 
@@ -61,6 +62,25 @@ def test_an_exception_that_is_passed_on_keeps_the_line_that_raised_it(function):
     with source_lines.watching([__name__]) as tracer, pytest.raises(ValueError, match="rejected"):
         function()
     assert (tracer.found.part, tracer.found.code) == (Part.RAISED, 'raise ValueError("rejected")')
+
+
+def read_if_ready(stream):
+    if stream.readable():
+        stream.read(1)
+
+
+def pass_on(stream):
+    stream.read(1)
+
+
+@pytest.mark.parametrize(("function", "module"), [(read_if_ready, __name__), (pass_on, "socket")])
+def test_a_timeout_in_another_file_has_the_line_that_decided_to_wait(function, module):
+    silent, reader = socket.socketpair()
+    reader.settimeout(0.001)
+    with silent, reader, reader.makefile("rb") as stream:
+        with source_lines.watching([__name__, "socket"]) as tracer, pytest.raises(TimeoutError):
+            function(stream)
+        assert (tracer.found.part, tracer.found.module) == (Part.RAISED, module)
 
 
 def test_a_function_that_handles_an_exception_has_returned():
