@@ -45,6 +45,17 @@ class Verified:
     """The evidence, if this verification has shown a fix."""
     is_untested: bool = False
     """Whether another failure has kept the input from reaching its check."""
+    is_met_again: bool = False
+    """Whether the search has shown the crash, although no input does so by itself."""
+
+    @property
+    def still_fails(self) -> bool:
+        """Whether the crash is flaky, or has been shown again, perhaps as another crash."""
+        if self.is_untested:
+            return False
+        if self.trial.failed or self.others or self.is_met_again:
+            return True
+        return self.crash.is_open and self.gap is None
 
 
 def verify(
@@ -74,7 +85,12 @@ def verify(
         judgements = (outcome.failure.judgement for outcome in outcomes if outcome.failure)
         is_untested = any(judgement.is_untested for judgement in judgements if judgement)
         return dataclasses.replace(
-            done, crash=found.crash, gap=found.gap, fix=fix, is_untested=is_untested
+            done,
+            crash=found.crash,
+            gap=found.gap,
+            fix=fix,
+            is_untested=is_untested,
+            is_met_again=found.is_met_again,
         )
     again = _of_examples(home, found.failed.job, found.crash, times, [])
     if not again.trial.failed:  # only the replay that found it has failed

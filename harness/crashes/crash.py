@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 from fuzzfarm.harness.crashes import samples, stored_meanings, witnesses
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Return, Seen, Widening
-from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state, version_key
+from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, deciding, state, version_key
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.crashes.witnesses import Witness
@@ -125,9 +125,15 @@ class Crash:
     def reproduced(self) -> str:
         """The share of replays in which the example failed, such as `3/3`.
 
-        It is empty before the first replay.
+        It is empty before the first replay. A fixed crash has the replays that showed the fix.
         """
+        if self.state == "fixed":
+            return f"0/{deciding(self.trials.values()).tries}"
         return self.example.reproduced
+
+    def doubt_about(self, trial: Trial) -> str:
+        """Return the suspected reason why replays have passed, or "" unless the crash is flaky."""
+        return trial.reason if self.state == "flaky" else ""
 
     @property
     def versions(self) -> tuple[str, ...]:

@@ -102,6 +102,11 @@ def state(
     return "filed" if filed else "minimized" if minimized else "confirmed"
 
 
+def deciding(trials: Iterable[Trial]) -> Trial:
+    """Return the latest attempt on the newest version."""
+    return max(trials, key=_order)
+
+
 def _is_downgraded(ordered: Sequence[Trial]) -> bool:
     """Return whether an environment in which the input passed is back on a failing version."""
     installed = [(trial, trial.packages.environment) for trial in ordered if trial.packages]

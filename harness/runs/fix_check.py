@@ -53,6 +53,8 @@ class FixCheck:
     gap: Gap | None = None
     failed: FailedInput | None = None
     """The input that still shows the crash, and has become its example."""
+    is_met_again: bool = False
+    """Whether the search has shown the crash, but only after other inputs."""
     passing: int = 0
     """The number of its inputs that have passed."""
     searched: int = 0
@@ -163,6 +165,7 @@ def _search(home: Home, job: Job, checks: Sequence[FixCheck], effort: Effort) ->
         if not result.executions:
             each.obstacle = result.obstacle or "the search ran no input"
         if each.failed is None and each.crash.id in result.unconfirmed:
+            each.is_met_again = True
             each.gap = replay_evidence.gap(
                 "a search has met it again, with an input that passes by itself: `fuzz run` "
                 "looks for the inputs that must come first"

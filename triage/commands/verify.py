@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
-from typing import Any
+from typing import Any, Final
 
 import click
 
@@ -24,6 +24,9 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.verification import Verified, verify
+
+_REGRESSED: Final = "regressed"
+_OPEN: Final = "open"
 
 
 @click.command("verify")
@@ -46,6 +49,13 @@ from fuzzfarm.triage.verification import Verified, verify
     help="Replay on this selection instead, such as resp:parse@redis-py==8.1.0.",
 )
 @click.option(
+    "--fail-on",
+    type=click.Choice([_REGRESSED, _OPEN]),
+    default=_REGRESSED,
+    show_default=True,
+    help="Exit with code 1 for these crashes. With `open`, only a fix gives code 0.",
+)
+@click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
@@ -60,15 +70,17 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
 
     \b
     Examples:
-      triage verify crash-123  # check a fix
-      triage verify --all      # replay every stored crash
+      triage verify crash-123                 # check a fix
+      triage verify crash-123 --fail-on open  # fail until it is fixed
+      triage verify --all                     # replay every stored crash
 
     Each crash runs on the version in which it was found, and also on the installed version if that
     differs. Its state becomes confirmed, flaky (with the suspected reason), fixed, regressed or
     allowed. It is fixed only if its stored inputs pass, and a short search from them finds no
     other.
 
-    Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict.
+    Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict. With
+    --fail-on open, it exits with code 1 while any of the crashes still fails or is flaky.
     """
     times = given["times"]
     on = given["on"]
@@ -85,6 +97,7 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
         else [crashes.load(store, item) for item in crash_ids]
     )
     code = 0
+    still_fails: dict[str, bool] = {}
     for crash in progress.tracked("verifying", chosen, "crashes"):
         for selection in [on] if on else _selections(crash):
             try:
@@ -94,12 +107,17 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)
                 code = max(code, MissingError.exit_code)
                 _note_refusal(store, crash, refused, is_stored=not on, as_json=as_json)
+                still_fails[crash.id] = False
                 continue
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
+            # The installed version comes last and decides, because an old release never changes.
+            still_fails[crash.id] = done.still_fails
             if done.is_untested or (done.gap and not (done.gap.is_allowed or done.others)):
                 code = max(code, MissingError.exit_code)
             elif done.crash.state == "regressed":
                 code = max(code, 1)
+    if given["fail_on"] == _OPEN and any(still_fails.values()):
+        return 1
     return code or damaged_folders.exit_code()
 
 
@@ -118,7 +136,8 @@ def _note_refusal(
         with contextlib.suppress(FarmError):  # the store itself may be the cause
             crash = replay_evidence.record_gap(home, crash, gap)
     if as_json:
-        click.echo(json.dumps(_record(Verified(crash, Trial(None, gap.time_s, 0, 0), gap=gap))))
+        record = _record(Verified(crash, Trial(None, gap.time_s, 0, 0), gap=gap))
+        click.echo(json.dumps(record | {"error": gap.reason, "exit_code": MissingError.exit_code}))
 
 
 def _selections(crash: Crash) -> list[str | None]:
@@ -138,7 +157,8 @@ def _line(done: Verified) -> str:
     trial = done.trial
     crash = done.crash
     version = f" on {trial.version}" if trial.version else ""
-    why = f" ({trial.reason})" if trial.reason and crash.state == "flaky" else ""
+    doubt = crash.doubt_about(trial)
+    why = f" ({doubt})" if doubt else ""
     if done.gap:
         prefix = "" if done.gap.is_allowed else "no verdict: "
         why = f" ({prefix}{safe(done.gap.reason)})"
@@ -161,7 +181,7 @@ def _record(done: Verified) -> dict[str, object]:
         "version": trial.version,
         "failed": trial.failed,
         "tries": trial.tries,
-        "reason": done.gap.reason if done.gap else trial.reason,
+        "reason": done.gap.reason if done.gap else done.crash.doubt_about(trial),
         "unverified": done.gap.reason if done.gap else "",
         "others": done.others,
         "incomplete": done.is_incomplete,

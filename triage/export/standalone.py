@@ -359,8 +359,8 @@ def _history(crash: Crash) -> Iterator[str]:
             yield f"It first appeared in {found.first_bad} ({searched})."
         if found.first_fixed is not None:
             yield f"It was fixed in {found.first_fixed} ({searched})."
-    if crash.reproduced:
-        yield f"It failed in {crash.reproduced} replays."
+    if crash.example.reproduced:
+        yield f"It failed in {crash.example.reproduced} replays."
 
 
 def _promise(case: ExportCase, closure: Closure) -> str:

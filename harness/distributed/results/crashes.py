@@ -213,7 +213,7 @@ class Crashes:
             merged = merge(known, latest)
         except ValueError as error:
             raise RejectedError(str(error)) from error
-        if merged.data == known.data and merged.reproduced == known.reproduced:
+        if merged.data == known.data and merged.example.reproduced == known.example.reproduced:
             return dataclasses.replace(merged, example=known.example, fingerprint=known.fingerprint)
         if not entry.is_new and merged.data != known.data:
             path = self._home.set_aside / "replaced" / known.id / known.example.sha256
