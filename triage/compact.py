@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import pathlib
 from collections.abc import Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.crashes.cause_groups.groups import Group
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.crash_description import failing_cases
+from fuzzfarm.harness.output.group_description import most_suspicious
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.triage.text import replay_command
 
@@ -19,16 +23,16 @@ _LIMITS: Final = ((400, 20), (200, 12), (120, 8), (80, 5), (50, 3), (30, 2), (12
 """The most characters of a text and the most items of a list, from generous to tight."""
 
 
-def record(crash: Crash, group: str, state: str, home: pathlib.Path | None) -> dict[str, Any]:
+def record(crash: Crash, group: Group, state: str, home: pathlib.Path | None) -> dict[str, Any]:
     """Return a finding without its stack and its empty fields, cut to fit into `MAX_BYTES`."""
     whole = {
         "id": crash.id,
-        "group": group,
+        "group": group.simplest.id,
         "state": state,
         "kind": crash.kind,
         "replay": replay_command(crash, home),
     }
-    fields = {name: value for name, value in _description(crash).items() if value}
+    fields = {name: value for name, value in _description(crash, group).items() if value}
     for characters, items in _LIMITS:
         shown = {name: _cut(value, characters, items) for name, value in fields.items()}
         result = whole | shown | ({} if shown == fields else {"is_cut": True})
@@ -37,13 +41,14 @@ def record(crash: Crash, group: str, state: str, home: pathlib.Path | None) -> d
     return result
 
 
-def _description(crash: Crash) -> dict[str, str | list[str]]:
+def _description(crash: Crash, group: Group) -> dict[str, str | list[str]]:
     finding, *further = presenting.all_examples(crash)
     general = {
         "title": finding.title,
         "doubt": crash.doubt,
         "evidence": crash.grounds.evidence,
         "where": layout.where(finding),
+        "suspect": _suspect(finding, group),
     }
     cases = failing_cases(crash)
     if not cases:
@@ -52,6 +57,7 @@ def _description(crash: Crash) -> dict[str, str | list[str]]:
             "input": layout.reproducer_lines(finding),
             "observed": layout.observed(finding),
             "expected": finding.expected,
+            "because": finding.reason,
         }
     return {
         **general,
@@ -63,6 +69,16 @@ def _description(crash: Crash) -> dict[str, str | list[str]]:
         "suspects": [*finding.suspects],
         "also": [*map(layout.one_line, further)],
     }
+
+
+def _suspect(finding: Finding, group: Group) -> str:
+    """Return the line of the code under test that a finding points to, or else ""."""
+    if locations := layout.source_locations(finding):
+        return layout.where(dataclasses.replace(finding, location=locations[-1]))
+    if listed := [line.strip() for line in finding.suspects if line.startswith(" ")]:
+        return listed[0]
+    # For an exception, the group would only repeat the line of the check.
+    return most_suspicious(group) if finding.kind == "oracle" else ""
 
 
 def _cut(value: str | Sequence[str], characters: int, items: int) -> str | list[str]:

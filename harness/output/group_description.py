@@ -61,6 +61,11 @@ def described(group: Group) -> CrashesGrouped:
     )
 
 
+def most_suspicious(group: Group) -> str:
+    """Return the first suspicious line of a group with its code, or "" if it has none."""
+    return "".join(_one_line_each(map(_located, group.suspicious[:1])))
+
+
 def cause_of(crash: Crash) -> str:
     """Return the value of `CrashFound.cause`, which needs no other crash."""
     trait = next(demonstrated_traits(crash), None)

@@ -146,7 +146,7 @@ def _compact(chosen: Sequence[Crash], groups: Sequence[Group], home: pathlib.Pat
     tolerated = accepted_of(chosen)
     states = {crash.id: "accepted" if crash.id in tolerated else crash.state for crash in chosen}
     findings = (
-        json.dumps(compact.record(crash, group.simplest.id, states[crash.id], home))
+        json.dumps(compact.record(crash, group, states[crash.id], home))
         for group in groups
         for crash in group.members
         if crash.id in states

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import pathlib
@@ -66,6 +67,8 @@ def command(
         record["trace"] = crash.example.failure.text
         record["folder"] = str(store.crash(crash.id))
         record["group"] = group.simplest.id
+        findings = presenting.all_examples(crash, home_option(home))
+        record["findings"] = [*map(dataclasses.asdict, findings)]
         click.echo(json.dumps(record, indent=1))
         return
     about_group = _group_lines(group, None if every_crash else MAX_MEMBERS, home_option(home))

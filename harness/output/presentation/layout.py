@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.reproducers import Line, Role
-from fuzzfarm.harness.events.finding import Certainty, Finding
+from fuzzfarm.harness.events.finding import Certainty, Finding, Location
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.toolkit.source_lines import Part
@@ -107,8 +107,8 @@ def _expectation(finding: Finding) -> Iterator[str]:
         yield f"because: {finding.reason}"
 
 
-def _source_lines(finding: Finding) -> Iterator[str]:
-    """Yield the lines of the code under test, each after the evidence for it."""
+def source_locations(finding: Finding) -> list[Location]:
+    """Return the lines of the code under test that a finding shows. The last is the suspect."""
     usual = finding.location
     changed = finding.changed
     if usual is None or usual.is_check:
@@ -119,8 +119,13 @@ def _source_lines(finding: Finding) -> Iterator[str]:
             locations.append(changed)
     else:  # a change is better evidence than a guess
         locations = [changed or usual]
+    return [*filter(None, locations)]
+
+
+def _source_lines(finding: Finding) -> Iterator[str]:
+    """Yield the lines of the code under test, each after the evidence for it."""
     verb = "stuck" if finding.kind == "hang" else "raised"
-    for location in filter(None, locations):
+    for location in source_locations(finding):
         line = f"{location.part or verb} at {location}"
         if location.code:
             line += f": {fitting.cut(location.code, BRIEF.value)}"
