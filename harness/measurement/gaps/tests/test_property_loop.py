@@ -1,13 +1,10 @@
-"""Every command of the skill runs on a project, and shows what the skill says that it shows."""
+"""The skill's commands for properties run on a project, and show what the skill describes."""
 
 import json
-import re
 import shlex
-import subprocess
 import sys
 
 import pytest
-import yaml
 
 from fuzzfarm.harness.commands.suggest import BRIEF_LIMIT
 from fuzzfarm.harness.measurement.blockers import results
@@ -15,9 +12,7 @@ from fuzzfarm.harness.measurement.blockers.results import Rejection, SuiteTest, 
 from fuzzfarm.harness.measurement.gaps import brief_text
 from fuzzfarm.harness.measurement.gaps.brief_records import Brief, Covered, HeldLaw, PropertyNeed
 from fuzzfarm.harness.support.home import open_home
-from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
-from fuzzfarm.reports.workflows import skill
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.reports.tests.skill_reader import Agent
 
 PRICES = '''
 def _rounded(cents):
@@ -81,40 +76,6 @@ def test_bound(cents):
 '''
 
 
-class Agent:
-    """A reader of the skill, who runs its commands in order."""
-
-    def __init__(self, project):
-        self.project, self.farm = project, Farm(project / ".fuzz", project)
-        assert self.farm.fuzz("init", "--skill").code == 0
-        text = (project / skill.FOLDER / skill.NAME / "SKILL.md").read_text()
-        self.commands = re.findall(r"(?m)(?:^|`)((?:fuzz|triage) [^`\n]+)", text)
-        (self.settings,) = re.findall(r"(?s)```toml\n(.*?)```", text)
-
-    def run_next(self, code=0, crash=""):
-        command = self.commands.pop(0).replace("CRASH-ID", crash).replace("PACKAGE", "shop")
-        command = command.replace("TEST", "test_bound")
-        command = command.replace("--seconds 30", "--executions 300 --jobs 1")
-        command, *rest = re.split(r"(?= [>|] )", command)
-        program, *arguments = shlex.split(command)
-        child = self.farm.launch(*arguments, room="harness" if program == "fuzz" else program)
-        output, errors = child.communicate(timeout=LIMIT_S)
-        assert child.returncode == code, (command, output, errors)
-        if rest:
-            self.shell(f"cat {rest[0]}", output)
-        return output
-
-    def shell(self, command, given="", code=0):
-        done = subprocess.run(
-            command, shell=True, input=given, text=True, cwd=self.project, check=False
-        )
-        assert done.returncode == code
-
-    def edit(self, name, old, new):
-        file = self.project / name
-        file.write_text(file.read_text().replace(old, new))
-
-
 @pytest.fixture
 def agent(tmp_path):
     files = {
@@ -129,15 +90,15 @@ def agent(tmp_path):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
-    agent = Agent(tmp_path)
+    agent = Agent(tmp_path, "Write properties", "Judge a finding", "Hand over", "Review a change")
+    agent.names["PACKAGE"] = "shop"
     (tmp_path / "pyproject.toml").write_text(files["pyproject.toml"] + agent.settings)
     agent.shell("git init -qb main && git add -A")
     agent.shell("git -c user.name=test -c user.email=test@example.com commit -qm start")
     return agent
 
 
-def check_gaps(agent):
-    text = agent.run_next()
+def check_gaps(agent, text):
     assert "They take 5 of the 8 branches that the ordinary tests take (62%)." in text
     assert "recorded call: total(20, coupon='HALF')" in text
     (saved,) = map(results.read, results.stored(open_home(agent.project / ".fuzz")))
@@ -158,7 +119,7 @@ def check_gaps(agent):
 
 
 @pytest.mark.integration
-def test_every_command_of_the_skill_works(agent):
+def test_the_skills_commands_for_properties_work(agent):
     brief = agent.run_next()
     assert brief.index("- shop.total(cents, coupon='', adjust=None)") < brief.index("shop.encode")
     for words in ("never negative", ">>> total(20", "decode undoes encode"):
@@ -167,15 +128,17 @@ def test_every_command_of_the_skill_works(agent):
 
     (agent.project / "tests/test_properties.py").write_text(PROPERTIES)
     agent.run_next(code=1)
+    coverage = agent.commands.pop(0)
     findings = json.loads(agent.run_next())["findings"]
+    assert set().union(*findings) >= {"test", "promise", "arguments", "observed", "suspect"}
     crashes = {finding["test"].partition("::")[2]: finding["id"] for finding in findings}
     assert "cents=3" in agent.run_next(crash=crashes["test_sign"])
     agent.edit("tests/test_properties.py", "(-1, 2)", "(0, 2)")
     agent.run_next(crash=crashes["test_bound"])
-    agent.run_next()
+    agent.run("fuzz run tests/test_properties.py::test_bound --executions 300")
 
     agent.farm.fuzz("run", "shop", "--executions", "3000", "--jobs", "1", "--seed", "1")
-    check_gaps(agent)
+    check_gaps(agent, agent.run(coverage))
 
     agent.run_next(crash=crashes["test_sign"])
     agent.run_next(crash=crashes["test_sign"])
@@ -225,23 +188,3 @@ def test_the_brief_of_a_huge_package_has_fewer_than_200_lines():
         notes=names,
     )
     assert 150 < "\n".join(brief_text.lines(brief)).count("\n") < 199
-
-
-def test_the_skill_has_the_front_matter_of_its_format():
-    before, matter, _ = skill.text().split("---\n", 2)
-    fields = yaml.safe_load(matter)
-    assert (before, fields["name"]) == ("", skill.NAME)
-    assert 0 < len(fields["description"]) <= 1024
-    assert fields.keys() <= {"name", "description", "license", "compatibility", "metadata"}
-
-
-def test_an_edited_skill_is_never_overwritten(tmp_path):
-    file = tmp_path / skill.NAME / "SKILL.md"
-    assert skill.install(tmp_path).startswith("wrote")
-    assert skill.install(tmp_path).endswith("is up to date")
-    file.write_text("mine")
-    with pytest.raises(FarmError, match="nothing was written"):
-        skill.install(tmp_path)
-    with pytest.raises(FarmError, match="cannot be written"):
-        skill.install(file)
-    assert file.read_text() == "mine"
