@@ -61,7 +61,8 @@ class Builder:
     harness: tuple[pathlib.Path, ...] = ()
     """The files and folders of the working tree that define the target."""
     is_native: bool = False
-    is_suite: bool = False
+    has_todays_harness: bool = False
+    """Whether `harness` replaces that of a revision, because a test may be younger than a bug."""
     command: str = ""
     """The shell command that runs in each revision before the target's own build, or ""."""
     folder: pathlib.Path = dataclasses.field(default_factory=pathlib.Path)
@@ -127,7 +128,7 @@ class Builder:
             (checkout / self.folder).mkdir(parents=True, exist_ok=True)
             self._lend_dependencies(checkout)
             builds.run(builds.in_shell(self.command, checkout / self.folder, variables), scratch)
-        if self.is_suite:  # the failing test may be younger than the bug
+        if self.has_todays_harness:
             self._copy_harness(checkout)
         try:
             selected = self._selected()
@@ -237,7 +238,7 @@ def builder_of(home: Home, crash: Crash, selected: Selected, command: str | None
         packages=revision_builds.packages_of(selected),
         harness=tuple(_harness_of(selected, crash)),
         is_native=engine.prepare is not None,
-        is_suite=engine.capabilities.tests_project,
+        has_todays_harness=engine.capabilities.tests_project,
         targets_from=root,
     )
     if pathlib.Path(name).is_absolute():

@@ -17,6 +17,13 @@ from fuzzfarm.targets.support.errors import FarmError
 EARLIER_SKILL = pathlib.Path(__file__).parent / "data/skill-0.3.0.txt"
 PYTEST = f"PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {shlex.quote(sys.executable)} -B -m pytest -q"
 BUG = "data[start:position].strip()"
+DURATIONS = """import re
+
+
+def parse(text):
+    found = re.fullmatch("([0-9]{1,9})([sm])", text)
+    return found and int(found[1]) * {"s": 1, "m": 100}[found[2]]
+"""
 PARSER = f'''
 class ProtocolError(Exception):
     pass
@@ -115,6 +122,22 @@ def test_json_and_exit_codes_lead_from_a_part_to_a_verified_fix(agent):
     assert list(agent.project.glob(f".fuzzfarm/resp/regressions/*/{crash}"))
     agent.run_next()
     assert not agent.commands
+
+
+@pytest.mark.integration
+def test_the_kit_of_the_skill_finds_a_bug(agent):
+    kit = re.search(r"(?s)```python\n(.*?)```", sections(skill.text())["Write a kit"])[1]
+    (agent.project / "fuzz_targets/duration").mkdir(parents=True)
+    (agent.project / "fuzz_targets/duration/__init__.py").write_text(kit)
+    agent.edit(
+        "pyproject.toml", "[project]", '[tool.fuzzfarm]\ntargets = ["fuzz_targets"]\n[project]'
+    )
+    (agent.project / "cache/times.py").write_text(DURATIONS)
+
+    done = agent.farm.fuzz("run", "duration@cache.times:parse", "--executions", "100")
+
+    assert done.code == 1
+    assert "the result breaks the rule value" in done.stdout
 
 
 def test_every_command_of_the_skill_exists():

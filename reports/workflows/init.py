@@ -69,7 +69,7 @@ def command(
     Examples:
       fuzz init           # fuzz the whole project in one job
       fuzz init --matrix  # use one job for each target
-      fuzz init --skill   # teach your coding agent to write properties
+      fuzz init --skill   # teach your coding agent to find and fix bugs
 
     Shows what there is to fuzz, writes .github/workflows/fuzz.yml, and adds the state directory to
     .gitignore. Each SELECTION is as for `fuzz run`.

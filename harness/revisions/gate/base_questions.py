@@ -106,9 +106,11 @@ def _ways(
         name = own.name.replace(job.selected.subject_name, f"{CODE}://{on_base}", 1)
         own = dataclasses.replace(own, name=name)
     found = job.selected.found
+    harness = today.harness + (() if found.built_in else (found.folder,))
     if found.is_kit:  # like a built-in target, it judges both versions by today's rules
-        own = dataclasses.replace(own, targets_from=tree.project)
-    harness = today.harness + (() if found.built_in or found.is_kit else (found.folder,))
+        own = dataclasses.replace(own, has_todays_harness=True, targets_from=tree.project)
+        own = dataclasses.replace(own, harness=(found.folder,))
+        harness = today.harness
     missing = tuple(it for it in harness if _is_added(change, it))
     # The base may have a Go function in another file of its package.
     ways = [TargetForm(own, inputs)] if today.is_native or not missing else []
@@ -118,7 +120,7 @@ def _ways(
     if missing and not _lies_in(tree.failing_file(crash.example.failure), harness):
         ways.append(TargetForm(dataclasses.replace(own, harness=missing), inputs))
     if job.selected.program is not None:  # the change may be the one that adds the glue
-        return (TargetForm(dataclasses.replace(own, harness=harness), inputs),)
+        return (TargetForm(dataclasses.replace(own, harness=(*own.harness, *harness)), inputs),)
     if not ways:
         raise PartOfChangeError(f"it fails in {os.path.relpath(missing[0])}, which the base lacks")
     return tuple(ways)

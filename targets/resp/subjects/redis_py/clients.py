@@ -133,11 +133,9 @@ class Clients:
         start = "_Async" if way.asynchronous else "_"
         wanted = [f"{start}HiredisParser"] if way.hiredis else [f"{start}RESP2Parser"]
         wanted.append("HiredisParser" if way.hiredis else "PythonParser")  # before redis-py 5
-        if way.hiredis:
-            try:
-                importlib.import_module("hiredis")
-            except ModuleNotFoundError:
-                return None
+        # The farm may have a hiredis that the project's redis-py cannot import.
+        if way.hiredis and not importlib.import_module("redis.utils").HIREDIS_AVAILABLE:
+            return None
         module = self._asyncio_connection if way.asynchronous else self._connection
         found = (getattr(module, name, None) for name in wanted)
         return next((parser for parser in found if parser is not None), None)
