@@ -7,7 +7,7 @@ import json
 import os
 import pathlib
 import shlex
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -20,10 +20,13 @@ from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.measurement.gaps.brief_records import Brief
-    from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+    from fuzzfarm.harness.planning.suggested_subjects import Tried
+    from fuzzfarm.harness.planning.suggestions import Offers
     from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
 LIMIT: Final = 8
+NEW_ADAPTER: Final = "fuzz new {target} --for {code}"
+_MOST_FAILURES: Final = 4
 _ISOLATED: Final = "--isolated"
 _NO_OFFER: Final = (
     "the settings would let such a run reach your servers: to get its command, remove "
@@ -70,7 +73,9 @@ def command(
       fuzz suggest mylib --properties  # show what needs a property
 
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
-    project. Their source code is read, but never imported or called.
+    project. The candidates in their source code are imported and called with a few samples, in the
+    sandbox and isolated from your servers. Only those that run get a command. Code that almost fits
+    a built-in target gets the command that writes an adapter.
 
     In Rust, Go, JavaScript, TypeScript and C, it lists the fuzz targets, and the code that may fit
     a built-in target, with the `fuzz new` command for it.
@@ -79,8 +84,8 @@ def command(
     separately, without a command. The suggested commands and entries are isolated, so that they
     cannot reach a server that you have running.
 
-    With --properties, PACKAGE may be one module, and code does run: its ordinary tests and examples
-    in isolation, and its Hypothesis tests as for `fuzz coverage`.
+    With --properties, PACKAGE may be one module. Its ordinary tests and examples run in isolation,
+    and its Hypothesis tests as for `fuzz coverage`.
     """
     if brief.pop("properties"):
         if write:
@@ -130,9 +135,10 @@ def _print_brief(brief: Brief, *, as_json: bool) -> None:
 
 @progress.phase("reading the source code")
 def _print_functions(package: str | None, limit: int, *, write: bool, as_json: bool) -> None:
+    from fuzzfarm.harness.planning import suggestions
     from fuzzfarm.targets.discovery import other_languages
     from fuzzfarm.targets.discovery.project_code import is_project
-    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, programs, ranking
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, programs
     from fuzzfarm.targets.support.user_code import project_root
 
     is_folder = package is None or os.path.isdir(package)  # noqa: PTH112 - it never raises an error
@@ -151,21 +157,21 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
             "this folder has no packages or harnesses: run the command in your project, or name a "
             "package, as in `fuzz suggest mylib`"
         )
-    safe, unsafe = ranking.best(ranking.rank(sources), limit)
-    safe = [_isolated(suggestion) for suggestion in safe]
-    subjects = _subjects(sources)
-    if subjects and permissions.lifted_isolation():
-        names = ", ".join(subject["code"] for subject in subjects)
-        click.echo(f"{names} may fit a built-in target, but {_NO_OFFER}", err=True)
-        subjects = []
-    written, saved = _write(safe, subjects) if write else ([], [])
+    offers = suggestions.offers(sources, harnesses, limit)
+    if permissions.lifted_isolation():
+        offers = _without_subjects(offers)
+    functions = [_isolated(suggestion) for suggestion in offers.functions]
+    written, saved = _write(functions, offers.subjects) if write else ([], [])
     record = {
         "packages": [source.module for source in sources],
-        "whole": [_package_command(source) for source in sources],
-        "suggestions": [_suggestion(it) for it in safe],
-        "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
-        "harnesses": harnesses,
-        "subjects": subjects,
+        "whole": [_package_command(name) for name in offers.packages],
+        "suggestions": [_suggestion(it) for it in functions],
+        "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in offers.unsafe],
+        "harnesses": [_harness(path, offers) for path in harnesses],
+        "subjects": [_subject(it) for it in offers.subjects],
+        "near_misses": [_near_miss(it) for it in offers.near_misses],
+        "failed": _failures(offers),
+        "untried": offers.untried,
         "programs": [fit._asdict() for fit in fits[:limit]],
         "written": written,
         "written_subjects": saved,
@@ -182,32 +188,67 @@ def _isolated(suggestion: Suggestion) -> Suggestion:
     return dataclasses.replace(suggestion, entry=entry)
 
 
-def _package_command(source: Source) -> str:
-    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
+def _without_subjects(offers: Offers) -> Offers:
+    """Return the offers for a project whose settings let subjects reach the user's servers."""
+    if names := ", ".join(it.candidate.code for it in (*offers.subjects, *offers.near_misses)):
+        click.echo(f"{names} may fit a built-in target, but {_NO_OFFER}", err=True)
+    return dataclasses.replace(offers, subjects=[], near_misses=[])
 
-    name = packages.name_for_run(source.module, source.top)
+
+def _package_command(name: str) -> str:
     return _command([name, _ISOLATED] if permissions.lifted_isolation() else [name])
 
 
-def _subjects(sources: Sequence[Source]) -> list[dict[str, str]]:
-    """Return the code that may fit a built-in target, unless the settings have it already."""
-    from fuzzfarm.targets.frontends.pyfunction.suggesting import subjects
+def _subject(tried: Tried) -> dict[str, Any]:
+    candidate, result = tried
+    return {
+        "target": candidate.target,
+        "code": candidate.code,
+        "methods": dict(candidate.methods),
+        "shape": result.shape or None,
+        "bug": result.reason or None,
+        "command": _command([candidate.selection]),
+    }
 
-    return [
-        {**fit._asdict(), "command": _command([f"{fit.target}@{fit.code}"])}
-        for fit in subjects.unsaved(subjects.fits(sources))
-    ]
+
+def _near_miss(tried: Tried) -> dict[str, str]:
+    candidate, result = tried
+    return {
+        "target": candidate.target,
+        "code": candidate.code,
+        "reason": result.reason,
+        "command": NEW_ADAPTER.format(target=candidate.target, code=shlex.quote(candidate.code)),
+    }
 
 
-def _subject_lines(subjects: Sequence[dict[str, str]], *, hint: bool) -> list[str]:
-    lines = ["These look like subjects of built-in targets, which also find wrong answers:"]
-    lines += [f"  {subject['command']}" for subject in subjects]
+def _failures(offers: Offers) -> list[dict[str, str]]:
+    """Return the code that does not run. A module that cannot be imported stands for all in it."""
+    reasons = {result.module or name: result.reason for name, result in offers.failures.items()}
+    return [{"name": name, "reason": reason} for name, reason in reasons.items()]
+
+
+def _subject_lines(subjects: Sequence[dict[str, Any]], *, hint: bool) -> list[str]:
+    lines = ["These fit built-in targets, which also find wrong answers:"]
+    for subject in subjects:
+        lines.append(f"  {subject['command']}")
+        if subject["bug"]:
+            lines.append(f"      # {subject['bug']}")
     if hint:
         lines += ["", "Add --save to such a run to keep its subject and the features that hold."]
     return lines
 
 
-def _harnesses(package: str | None) -> list[dict[str, str]]:
+def _failure_lines(failures: Sequence[dict[str, str]]) -> list[str]:
+    lines = ["Left out, because they do not run:"]
+    for failure in failures[:_MOST_FAILURES]:
+        name = failure["name"]
+        lines.append(f"  {name}: {failure['reason'].removeprefix(name).lstrip(': ')}")
+    if more := len(failures[_MOST_FAILURES:]):
+        lines.append(f"  and {more} more, which --json lists")
+    return lines
+
+
+def _harnesses(package: str | None) -> list[str]:
     """Return the harnesses in the given folder, or else in the project."""
     from fuzzfarm.targets.discovery import project_code
 
@@ -216,7 +257,12 @@ def _harnesses(package: str | None) -> list[dict[str, str]]:
     else:
         paths = []
     paths += (it.name for it in project_code.own_harnesses(lambda it: click.echo(it, err=True)))
-    return [{"path": it, "command": _command([it, _ISOLATED])} for it in dict.fromkeys(paths)]
+    return list(dict.fromkeys(paths))
+
+
+def _harness(path: str, offers: Offers) -> dict[str, Any]:
+    has_failed = path in offers.failures
+    return {"path": path, "command": _command([path, _ISOLATED]), "has_failed": has_failed}
 
 
 def _command(arguments: Sequence[str]) -> str:
@@ -238,7 +284,7 @@ def _suggestion(found: Suggestion) -> dict[str, Any]:
 
 
 def _write(
-    functions: Sequence[Suggestion], subjects: Sequence[dict[str, str]]
+    functions: Sequence[Suggestion], subjects: Sequence[Tried]
 ) -> tuple[list[str], list[str]]:
     """Save the suggestions in the project's settings, and return the new functions and subjects."""
     from fuzzfarm.harness.output.wording import counted
@@ -248,25 +294,25 @@ def _write(
     file = saved_subjects.settings_file()
     added = saving.add(file, [function.entry for function in functions])
     saved = []
-    for subject in subjects:
-        code = default_subjects.importable(subject["code"], pathlib.Path.cwd())
+    for candidate, _ in subjects:
+        code = default_subjects.importable(candidate.code, pathlib.Path.cwd())
         if not saved_subjects.is_rejected(code):
-            saved_subjects.save(subject["target"], code, {})
-            saved.append(subject)
+            saved_subjects.save(candidate.target, code, {"methods": candidate.methods or None})
+            saved.append(f"{candidate.target}@{candidate.code}")
     counts = {"subject": len(saved), "function": len(added)}
     new = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
     if new:
         click.echo(f"added {new} to {os.path.relpath(file)}: `fuzz run` runs them", err=True)
     else:
         click.echo(f"{os.path.relpath(file)} is unchanged", err=True)
-    return added, [f"{subject['target']}@{subject['code']}" for subject in saved]
+    return added, saved
 
 
 def _next_steps(saved: Sequence[str]) -> list[str]:
     from fuzzfarm.targets.discovery.default_subjects import save_command
 
     targets = dict.fromkeys(selection.partition("@")[0] for selection in saved)
-    heading = "No code has run yet. To save each subject's shape and the features that hold, run:"
+    heading = "To save each subject's shape and the features that hold, run:"
     return [heading, *(f"  {save_command(target)}" for target in targets)]
 
 
@@ -292,6 +338,26 @@ def _without_program_lines(language: str, *, has_harnesses: bool) -> list[str]:
     return lines
 
 
+def _function_lines(functions: Sequence[dict[str, Any]], packages: str) -> list[str]:
+    lines = [f"Functions of {packages}, best first:"]
+    for it in functions:
+        lines += ["", f"  {it['command']}", f"      # {', '.join(it['reasons'])}"]
+        lines += [f"      # caution: {it['caution']}"] if it["caution"] else []
+    return lines
+
+
+def _omissions(record: dict[str, Any]) -> Iterator[list[str]]:
+    """Yield the sections about the code that gets no command."""
+    if record["unsafe"]:
+        rows = (f"  {it['name']}: {it['reason']}" for it in record["unsafe"])
+        yield ["Left out, because they are unsafe to call with arbitrary input:", *rows]
+    if record["failed"]:
+        yield _failure_lines(record["failed"])
+    if record["untried"]:
+        advice = "To try them, name a part of the package, as in `fuzz suggest mylib.storage`."
+        yield [f"Candidates for which no time was left: {record['untried']}. {advice}"]
+
+
 def _text(record: dict[str, Any], language: str, *, hint: bool) -> str:
     """Return the output. `language` is that of a project without Python packages."""
     names = ", ".join(record["packages"])
@@ -302,24 +368,21 @@ def _text(record: dict[str, Any], language: str, *, hint: bool) -> str:
     )
     if record["subjects"]:
         sections.append(_subject_lines(record["subjects"], hint=hint))
+    if record["near_misses"]:
+        rows = (f"  {it['command']}  # {it['reason']}" for it in record["near_misses"])
+        sections.append(["These need an adapter, which each command writes:", *rows])
     if record["suggestions"]:
-        lines = [f"Functions of {names}, best first:"]
-        for it in record["suggestions"]:
-            lines += ["", f"  {it['command']}", f"      # {', '.join(it['reasons'])}"]
-            lines += [f"      # caution: {it['caution']}"] if it["caution"] else []
-        sections.append(lines)
-    elif names:
+        sections.append(_function_lines(record["suggestions"], names))
+    elif names and not record["failed"]:
         advice = "You can still name one: fuzz run MODULE:FUNCTION"
         sections.append([f"No function of {names} looks like a safe entry point. {advice}"])
-    if record["unsafe"]:
-        rows = (f"  {it['name']}: {it['reason']}" for it in record["unsafe"])
-        sections.append(["Left out, because they are unsafe to call with arbitrary input:", *rows])
+    sections += _omissions(record)
     if record["programs"]:
         sections.append(_program_lines(record["programs"]))
     elif language:
         sections.append(_without_program_lines(language, has_harnesses=bool(record["harnesses"])))
-    if record["harnesses"]:
-        sections.append(["Harnesses:", *(f"  {it['command']}" for it in record["harnesses"])])
+    if harnesses := [it["command"] for it in record["harnesses"] if not it["has_failed"]]:
+        sections.append(["Harnesses:", *(f"  {command}" for command in harnesses)])
     if hint and (record["suggestions"] or record["subjects"]):
         sections.append(["Add --write to save these suggestions in pyproject.toml."])
     if record["written_subjects"]:

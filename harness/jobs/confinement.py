@@ -121,12 +121,18 @@ def relaxed(*, is_off: bool = False, has_consent: bool = False) -> Iterator[None
 
 
 def sandbox_of(
-    selected: Selected, home: pathlib.Path | None, *, confines_tests: bool = False
+    selected: Selected,
+    home: pathlib.Path | None,
+    *,
+    confines_tests: bool = False,
+    is_unchosen: bool = False,
 ) -> str:
     """Return the value of `Spec.sandbox` for a check; raise FarmError for malformed settings."""
-    if permissions.mode() == permissions.OFF:
+    if permissions.mode() == permissions.OFF and not is_unchosen:
         return ""
-    rules = permissions.policy_of(selected, home, _command().root, confines_tests=confines_tests)
+    rules = permissions.policy_of(
+        selected, home, _command().root, confines_tests=confines_tests, is_unchosen=is_unchosen
+    )
     if rules.is_monitored:
         _command().monitor_connections()
     return rules.to_json()

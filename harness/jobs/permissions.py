@@ -119,12 +119,16 @@ def policy_of(
     root: pathlib.Path,
     *,
     confines_tests: bool = False,
+    is_unchosen: bool = False,
 ) -> Policy:
     """Return the sandbox of a check. `home` is the state directory, `root` the command's folder.
 
     With `confines_tests`, Hypothesis tests are confined whatever the setting `tests` is.
+    With `is_unchosen`, the settings do not apply, because they are for code that the user knows.
     """
     here, start = project(), pathlib.Path.cwd()
+    if is_unchosen:
+        here = ProjectPermissions(here.folder)
     settings = dataclasses.replace(here.settings, tests=here.settings.tests or confines_tests)
     permissions = access_of(selected, settings, has_consent=has_consent())
     writable = [*permissions.write, *_builds(entry_of(selected.subject), here)]
@@ -148,7 +152,7 @@ def policy_of(
         write=(*named, *system),
         protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
         network=permissions.network,
-        kernel=mode() == ON and IS_LINUX,
+        kernel=mode() != PYTHON_ONLY and IS_LINUX,
         is_isolated=permissions.is_isolated,
         has_isolating_option=has_isolation(selected.name),
         reports_servers=is_named_code(selected) and not permissions.is_isolated,

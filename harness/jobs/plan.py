@@ -57,6 +57,8 @@ class Job:
     """The part of the subject's contract that comes from earlier runs, or from a change's base."""
     more_seeds: tuple[pathlib.Path, ...] = ()
     """The folders with further seeds for this job alone."""
+    is_unchosen: bool = False
+    """Whether the user has not chosen the code, so that no setting may relax its sandbox."""
 
     @property
     def has_contract(self) -> bool:
@@ -257,7 +259,7 @@ class Job:
 
     def sandbox(self) -> str:
         """Return the value of `Spec.sandbox`; raise FarmError if the settings are malformed."""
-        return confinement.sandbox_of(self.selected, self.home)
+        return confinement.sandbox_of(self.selected, self.home, is_unchosen=self.is_unchosen)
 
     @property
     def inputs(self) -> Inputs:

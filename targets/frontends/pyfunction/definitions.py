@@ -94,21 +94,14 @@ class Sources:
     def names(self, module: Module, steps: int = MAX_STEPS) -> set[str] | None:
         """Return the names that a module may define, or None if its source does not show all."""
         scope = _scope_of(module)
-        if scope is None or not steps:
+        own = _names_in(scope) if scope and steps else None
+        if scope is None or own is None:
             return None
-        names = set(scope.names)
-        for node in ast.walk(scope.node):
-            if getattr(node, "id", getattr(node, "attr", "")) in _DYNAMIC:
-                return None
-            if isinstance(node, ast.Global):
-                names.update(node.names)
+        names = set(own)
         for origin in map(self._find, scope.stars):
             if origin is None or (more := self.names(origin, steps - 1)) is None:
                 return None
             names |= more
-        others = (it for it in statements(scope.node.body) if it not in scope.children)
-        variables = (it for node in others for it in ast.walk(node) if isinstance(it, ast.Name))
-        names.update(it.id for it in variables if isinstance(it.ctx, ast.Store))
         return None if "__getattr__" in names else names
 
     def takes_values(self, module: Module, qualname: str) -> bool:
@@ -248,3 +241,17 @@ def _last_name(node: ast.AST) -> str:
     if isinstance(node, ast.Subscript):
         return _last_name(node.value)
     return str(getattr(node, "id", getattr(node, "attr", "")))
+
+
+@functools.cache  # `fuzz suggest` asks for many functions of one module
+def _names_in(scope: Scope) -> frozenset[str] | None:
+    """Return the names that a module binds itself, or None if it may bind others dynamically."""
+    names = set(scope.names)
+    for node in ast.walk(scope.node):
+        if getattr(node, "id", getattr(node, "attr", "")) in _DYNAMIC:
+            return None
+        if isinstance(node, ast.Global):
+            names.update(node.names)
+    others = (it for it in statements(scope.node.body) if it not in scope.children)
+    variables = (it for node in others for it in ast.walk(node) if isinstance(it, ast.Name))
+    return frozenset(names.union(it.id for it in variables if isinstance(it.ctx, ast.Store)))

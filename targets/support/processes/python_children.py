@@ -74,12 +74,17 @@ def start(
 
 
 def run(
-    command: Sequence[str], timeout_s: float, data: bytes = b"", **options: Unpack[Options]
+    command: Sequence[str],
+    timeout_s: float,
+    data: bytes = b"",
+    *,
+    tag: int | None = None,
+    **options: Unpack[Options],
 ) -> running.Finished:
     """Run a child with `data` on its stdin, and return its exit code and its output.
 
     Raise OSError or subprocess.TimeoutExpired if it cannot finish. It is then killed together with
-    its descendants.
+    its descendants. `tag` is as for `start`.
     """
     # Unlike pipes, files never block the child, and a daemon that keeps them open delays nothing.
     with _memory_file() as stdin, _memory_file() as stdout, _memory_file() as stderr:
@@ -89,7 +94,7 @@ def run(
             options["stdin"] = stdin
         options["stdout"] = stdout
         options["stderr"] = stderr
-        child = start(command, **options)
+        child = start(command, tag=tag, **options)
         try:
             _await_exit(child.pid, timeout_s)
         except BaseException:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import gc
 import importlib.metadata
 import os
 import pathlib
 import re
+from collections.abc import Iterator, Sequence
 
 from fuzzfarm.targets.discovery.own_code import names_target
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import locate
+from fuzzfarm.targets.frontends.pyfunction.suggesting import symbols
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.declarations import has_metadata
 from fuzzfarm.targets.support.inventory.package_files import Package
@@ -70,6 +74,36 @@ def source_of(package: Package) -> Source:
     """Return the source for a package of the inventory."""
     top, dot, _ = package.name.partition(".")
     return Source(package.name, package.import_root / top if dot else package.location)
+
+
+def symbols_of(tops: Sequence[pathlib.Path], code: list[pathlib.Path]) -> symbols.Package:
+    """Return the modules of some top-level packages, given their source files."""
+    return symbols.Package(pair for top in tops for pair in _modules(top, code))
+
+
+@contextlib.contextmanager
+def without_collections() -> Iterator[None]:
+    """Pause the garbage collector, which would scan the syntax trees again and again."""
+    was_collecting = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_collecting:
+            gc.enable()
+
+
+def _modules(top: pathlib.Path, code: list[pathlib.Path]) -> Iterator[tuple[str, pathlib.Path]]:
+    """Yield the dotted names and the files of the modules in a top-level package."""
+    name = top.name.partition(".")[0]
+    for stub in (top.parent / f"{name}.pyi", top.parent / f"{name}-stubs" / "__init__.pyi"):
+        if stub.is_file():
+            yield name, stub
+    for file in code:
+        if file.is_relative_to(top):
+            parts = file.relative_to(top.parent).with_suffix("").parts
+            if all(part.isidentifier() for part in parts):
+                yield ".".join(parts).removesuffix(".__init__"), file
 
 
 def _imported(top: str) -> pathlib.Path | None:

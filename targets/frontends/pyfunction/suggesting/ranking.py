@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
-import gc
-import pathlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.discovery.project_functions import Entry
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.frontends.pyfunction.seeds.mining import MOST_READ, readme_of
-from fuzzfarm.targets.frontends.pyfunction.suggesting import candidates, oracles, scores
+from fuzzfarm.targets.frontends.pyfunction.suggesting import candidates, oracles, packages, scores
 from fuzzfarm.targets.frontends.pyfunction.suggesting.calls import FILE_NAME, CallGraph, Hazard
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import Candidate
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source, name_for_run
@@ -42,20 +40,14 @@ class Suggestion:
 
 def rank(sources: Sequence[Source]) -> list[Suggestion]:
     """Return the suggestions for some packages, best first, including the unsafe ones."""
-    # All syntax trees live until the end, so collections would only scan them again and again.
-    was_collecting = gc.isenabled()
-    gc.disable()
-    try:
+    with packages.without_collections():
         return _rank(sources)
-    finally:
-        if was_collecting:
-            gc.enable()
 
 
 def _rank(sources: Sequence[Source]) -> list[Suggestion]:
     tops = list(dict.fromkeys(it.top for it in sources))
     found = files.of_packages(tops)
-    package = Package(pair for top in tops for pair in _modules(top, found.code))
+    package = packages.symbols_of(tops, found.code)
     for source in sources:
         if not any(f"{name}.".startswith(f"{source.module}.") for name in package.files):
             raise FarmError(
@@ -128,16 +120,3 @@ def _suggestion(
 
 def _total(clues: list[Clue]) -> float:
     return sum(it.points for it in clues)
-
-
-def _modules(top: pathlib.Path, code: list[pathlib.Path]) -> Iterator[tuple[str, pathlib.Path]]:
-    """Yield the dotted names and the files of the modules in a top-level package."""
-    name = top.name.partition(".")[0]
-    for stub in (top.parent / f"{name}.pyi", top.parent / f"{name}-stubs" / "__init__.pyi"):
-        if stub.is_file():
-            yield name, stub
-    for file in code:
-        if file.is_relative_to(top):
-            parts = file.relative_to(top.parent).with_suffix("").parts
-            if all(part.isidentifier() for part in parts):
-                yield ".".join(parts).removesuffix(".__init__"), file
