@@ -27,7 +27,7 @@ from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.permissions import ISOLATE
 
-BUDGET_S: Final = deadlines.scaled(18.0)
+BUDGET_S: Final = deadlines.scaled(16.0)
 """The time after which no further trial begins."""
 _MOST_CORES: Final = 6
 _WORKER: Final = "fuzzfarm.harness.workers.suggestion_batch"

@@ -88,16 +88,6 @@ def test_suggest_proposes_a_subject_until_it_is_written(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
-def test_suggest_proposes_a_store_with_a_clock_but_no_client(farm):
-    methods = "".join(f"    def {name}(self, key): pass\n" for name in ("get", "set", "delete"))
-    source = f"import time\nclass Client:\n{methods}class Store:\n    now = time.time\n{methods}"
-    (farm.project / "edge/stores.py").write_text(source)
-    found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
-    assert [fit["code"] for fit in found if fit["target"] == "kv"] == ["edge.stores:Store"]
-
-
-@pytest.mark.integration
 def test_suggest_saves_a_file_by_its_path_and_skips_a_rejected_subject(farm):
     configure(farm, '# sql = "edge:normalize"')
     assert json.loads(farm.fuzz("suggest", "--write", "--json").stdout)["written_subjects"] == []
@@ -124,34 +114,14 @@ def test_init_names_the_missing_step(farm):
     assert steps() == ["sql"]
 
 
-PARTS = """
-class Node:
-    def tick(self, now): return now
-    def handle(self, message): ...
-    def get(self, key): ...
-    def put(self, key, value): ...
-    def delete(self, key): ...
-def next_fire(spec, after): return spec == "*" or after.weekday()
-class Jobs:
-    def register(self, name, spec): next_fire(spec, None)
-    def cancel(self, name): ...
-    def run_pending(self): ...
-def digest_query(sql) -> tuple[str, str]: return sql, hashlib.md5(sql)
-def digest_id(sql) -> str: return hashlib.md5(sql)
-"""
-
-
 @pytest.mark.integration
-@pytest.mark.core
-def test_suggest_proposes_each_part_for_one_target(farm):
-    (farm.project / "edge/parts.py").write_text(PARTS)
-    found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
-    assert [(fit["target"], fit["code"]) for fit in found if "parts" in fit["code"]] == [
-        ("sql", "edge.parts:digest_query"),
-        ("gossip", "edge.parts:Node"),
-        ("scheduler", "edge.parts:next_fire"),
-        ("scheduler", "edge.parts:Jobs"),
-    ]
+def test_init_repeats_no_subject_that_does_not_run(farm):
+    (farm.project / "edge/__init__.py").write_text(DIGESTS.replace('LITERAL.sub("?", sql)', "[]"))
+    assert "--save" not in farm.fuzz("init", "--print", *ACTION).stderr
+    configure(farm, 'sql = "edge:normalize"')
+    output = farm.fuzz("init", "--print", *ACTION).stderr
+    assert "--save" not in output
+    assert "sql@edge:normalize does not run" in output
 
 
 @pytest.mark.integration

@@ -5,7 +5,8 @@ from __future__ import annotations
 import inspect
 import itertools
 import sys
-from collections.abc import Iterator, Mapping
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.workers import confinement
@@ -23,10 +24,11 @@ from fuzzfarm.targets.kit.sampling import MisfitError
 from fuzzfarm.targets.support import errors
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, contracts
-from fuzzfarm.targets.toolkit.calls import ProcessEndedError
+from fuzzfarm.targets.toolkit.calls import Call, ProcessEndedError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 
+_ERROR_CHARACTERS: Final = 90
 _BLOCKED: Final = TrialResult(Ending.FAILS, "it needs a server or a file that the sandbox blocks")
 
 
@@ -37,35 +39,39 @@ def packages_down_to(module: str) -> Iterator[str]:
 
 def result_of(spec: Spec, settings: Mapping[str, Any]) -> TrialResult:
     """Load a job in this process, and return the result. `settings` are those of its subject."""
-    operations: set[str] = set()
+    made: list[Call] = []
     try:
-        with calls.announcing(lambda call: operations.add(call.operation)):
+        with calls.announcing(made.append):
             loaded = load_job(spec, instrumented=False)
         if problem := "; ".join(loaded.failed_imports().values()):
             return TrialResult(Ending.FAILS, problem)
     except (Exception, SystemExit) as error:  # the code under test can raise anything
-        return _of_error(error, settings, has_called_methods=len(operations) > 1)
+        return _of_error(error, settings, has_called_methods=_has_methods(made))
     if not loaded.subject.of_target:
         return TrialResult(Ending.RUNS)
     if not isinstance(loaded.adapter, BrokenSubject):
-        return _of_fit(loaded, settings)
+        return _of_fit(loaded, settings, made[-1])
     broken = loaded.adapter.error
     result = _of_failure(broken.failure, broken.shape)
     # A constructor that fails with its defaults usually lacks a part of its application.
-    is_unmade = len(operations) <= 1 and _class_of(Code(settings)) is not None
+    is_unmade = not _has_methods(made) and _class_of(Code(settings)) is not None
     if result.ending is Ending.BUG and is_unmade and not isinstance(broken.failure, NameError):
-        reason = f"its constructor raises {errors.summary(broken.failure)}"
+        reason = f"its constructor raises {_brief(broken.failure)}"
         return TrialResult(Ending.MISFIT, reason)
     return result
 
 
-def _of_fit(loaded: Loaded, settings: Mapping[str, Any]) -> TrialResult:
+def _has_methods(made: Sequence[Call]) -> bool:
+    """Return whether the samples have got past the first operation, which makes the instance."""
+    return any(call.operation != made[0].operation for call in made)
+
+
+def _of_fit(loaded: Loaded, settings: Mapping[str, Any], last_sample: Call) -> TrialResult:
     shape = contracts.learned().shape
     try:
         is_confirmed = confirming.is_confirmed(
             loaded.subject.of_target,
-            Code(settings),
-            loaded.adapter,
+            confirming.Fit(Code(settings), loaded.adapter, last_sample),
             has_guessed_methods=bool(contracts.method_names(settings)),
         )
     except RejectionError:
@@ -81,7 +87,7 @@ def _of_failure(failure: Exception, shape: str) -> TrialResult:
         return _BLOCKED
     # None of these shows that the code is meant for the sample.
     is_bug = not isinstance(failure, Violation | ProcessEndedError | NotImplementedError)
-    reason = f"a sample fails with {errors.summary(failure)}"
+    reason = f"a sample fails with {_brief(failure)}"
     return TrialResult(Ending.BUG if is_bug else Ending.FAILS, reason, shape)
 
 
@@ -94,7 +100,7 @@ def _of_error(
         cause = error
         while isinstance(cause, FarmError) and cause.__cause__:
             cause = cause.__cause__
-        reason = f"its import raises {errors.summary(cause)}"
+        reason = f"its import raises {_brief(cause)}"
         return TrialResult(Ending.UNIMPORTABLE, reason, module=missing)
     if confinement.blocks():
         return _BLOCKED
@@ -111,3 +117,7 @@ def _class_of(code: Code) -> type | None:
     """Return the class of which the samples need an instance, if there is one."""
     owner = code.owner or code.function
     return owner if inspect.isclass(owner) else None
+
+
+def _brief(error: BaseException) -> str:
+    return textwrap.shorten(errors.summary(error), _ERROR_CHARACTERS, placeholder=" …")

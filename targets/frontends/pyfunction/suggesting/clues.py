@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import functools
 import re
+from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import parameters
 from fuzzfarm.targets.frontends.pyfunction.suggesting.scores import words_of
@@ -12,7 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.signs import Part, Sign, S
 from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Definition, Package
 from fuzzfarm.targets.support.source.scopes import Function, Scope
 
-_SUMMARY_CHARACTERS = 160
+_SUMMARY_CHARACTERS: Final = 160
 
 
 class Clues:
@@ -83,6 +84,12 @@ class Clues:
     def has_method(self, pattern: str) -> bool:
         """Return whether the name of a method begins with a pattern."""
         return any(re.match(pattern, name) for name in self.methods)
+
+    def inherits(self, pattern: str) -> bool:
+        """Return whether the name of a direct or indirect base class contains a pattern."""
+        classes = (it.node for it in self.package.lineage(self.scope))
+        bases = (base for it in classes if isinstance(it, ast.ClassDef) for base in it.bases)
+        return any(re.search(pattern, ast.unparse(base)) for base in bases)
 
     def takes(self, count: int) -> bool:
         """Return whether it is a function or a method that can be called with so many values."""

@@ -14,9 +14,9 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.signs import Sign
 _WRITES: Final = r"\b(?:encode|serial|dump|write|format|pack\b|build|send|emit|make|create)"
 _READS: Final = r"\b(?:pars|read|decod|load|unpack|feed|deserial|validat|from|next|recv|receive)"
 _OF_SQL: Final = r"sql|\bquery\b|statement|\bstmt"
+_OF_STORES: Final = r"cach|\blru|key.value|\bkv\b|(?<!file )storage|\ba (?:\w+ )?store\b| stores?$"
 _MOST_METHODS: Final = 25
 """The number of methods above which a class is taken for a facade with many jobs."""
-_DICTIONARY: Final = re.compile(r"(?:\bdict|Dict|defaultdict|MutableMapping)$")
 
 
 class Evidence(NamedTuple):
@@ -74,7 +74,7 @@ def _path(clues: Clues) -> Evidence | None:
     if not (clues.takes(2) or (clues.owner and clues.takes(1))):
         return None
     is_own = clues.has_own(Sign.JOINS_PATHS)
-    takes_root = any(re.search("root|base$|dir|folder", name) for name in clues.parameters)
+    takes_root = any(re.search("root|base$|dir|folder", name) for name in clues.parameters[:2])
     if not (is_own or ((takes_root or clues.owner) and clues.has(Sign.JOINS_PATHS))):
         return None
     # A helper that only joins paths has never promised to stay in its root.
@@ -85,7 +85,7 @@ def _path(clues: Clues) -> Evidence | None:
     is_named = clues.is_named(r"resolve|join|translate|locate|lookup|(?:to |2)(?:file|fs|path)")
     checks = clues.has_own(Sign.CONFINES_PATHS, Sign.NORMALIZES_PATHS)
     is_likely = is_own and is_named and (confines or clues.has(Sign.NORMALIZES_PATHS))
-    is_likely = is_likely or (is_own and checks and is_exposed)
+    is_likely = is_likely or (is_own and checks and is_exposed and takes_root)
     points = 2 * is_own + confines + checks + is_exposed + is_named + takes_root
     return Evidence(points, is_likely, made_with=1)
 
@@ -137,17 +137,16 @@ def _wasm(clues: Clues) -> Evidence | None:
 
 
 def _kv(clues: Clues) -> Evidence | None:
-    if not clues.methods:
+    if not clues.methods or clues.is_named(r"\b(?:dummy|null|no ?op|fake|mock|stub|black hole)"):
         return None
-    bases = (base for it in clues.package.lineage(clues.scope) for base in clues.package.bases(it))
-    is_dict = any(isinstance(base, str) and _DICTIONARY.search(base) for base in bases)
+    is_dict = clues.inherits(r"\b(?:\w*[dD]ict|MutableMapping)\b")
     names = store_methods.of_store(clues.methods, is_dict=is_dict)
     methods = [clues.methods[name] for name in (names or {}).values() if name in clues.methods]
     if not (names and methods) or any(is_stub(it.scope) for it in methods) or _gossip(clues):
         return None
     guessed = store_methods.unusual(names)
     is_named = clues.is_named(r"(?:cache|stor(?:e|age)|\bkv|\bdb)$|key value")
-    is_store = clues.has_own(Sign.EXPIRY) or clues.is_about(r"cache|stor[ea]|key.value|\bkv\b")
+    is_store = clues.has_own(Sign.EXPIRY) or clues.is_about(_OF_STORES)
     # Headers, settings and registries are mappings too, and have rules of their own for keys.
     is_plain = not (guessed or is_dict or "__setitem__" in clues.methods)
     takes_key = "key" in parameters(methods[0])[0][0].arg
