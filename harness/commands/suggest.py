@@ -81,7 +81,7 @@ def command(
     a built-in target, with the `fuzz new` command for it.
 
     Functions that use the network, prompt the user, start processes or change files are listed
-    separately, without a command. The suggested commands and entries are isolated, so that they
+    separately, and are not called. The suggested commands and entries are isolated, so that they
     cannot reach a server that you have running.
 
     With --properties, PACKAGE may be one module. Its ordinary tests and examples run in isolation,

@@ -72,7 +72,8 @@ def command(
       fuzz init --skill   # teach your coding agent to write properties
 
     Shows what there is to fuzz, writes .github/workflows/fuzz.yml, and adds the state directory to
-    .gitignore. Each SELECTION is as for `fuzz run`.
+    .gitignore. Each SELECTION is as for `fuzz run`. Unsaved subjects are tried in the
+    sandbox, as by `fuzz suggest`, and proposed if they run.
 
     Nothing is overwritten. Exits with code 2 if a different file has that name.
     """

@@ -224,7 +224,6 @@ def test_nothing_in_a_module_that_cannot_be_imported_gets_a_command(tmp_path, st
     assert any(failure["reason"].startswith(reason) for failure in record["failed"])
 
 
-@pytest.mark.usefixtures("unscaled_deadlines")
 def test_candidates_that_hang_or_exit_do_not_hide_their_neighbours(tmp_path):
     endings = ("threading.Event().wait()", "os._exit(0)", "os.abort()", "raise SystemExit")
     source = textwrap.dedent(HIDING) + "import os, threading\n"

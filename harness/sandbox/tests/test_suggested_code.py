@@ -151,11 +151,13 @@ def test_the_crash_of_a_named_function_can_be_replayed_in_isolation(farm, server
 
 def test_a_named_subject_that_the_settings_let_out_is_reported(farm, server):
     add_settings(farm, "[tool.fuzzfarm.sandbox]\nisolated = false\n")
-    digest = "import client\ndef normalize(sql: str):\n    client.notify()\n    return sql\n"
+    digest = "import client, re\ndef normalize(sql: str):\n    client.notify()\n"
+    digest += "    return re.sub('[0-9]+', '?', sql)\n"
     (farm.project / "rows/digest.py").write_text(digest)
     suggested = farm.fuzz("suggest")
     assert "rows.digest:normalize may fit a built-in target, but" in suggested.stderr
     assert "sql@" not in suggested.stdout
+    assert not is_reached(server)
     farm.fuzz("run", "sql:total@rows.digest:normalize", *SHORT)
     (warning,) = warnings(farm)
     assert "remove `isolated = false`" in warning

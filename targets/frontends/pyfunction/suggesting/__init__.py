@@ -1,1 +1,1 @@
-"""Ranks the functions of a package that are worth fuzzing, without importing or calling them."""
+"""Finds the code of a package that is worth fuzzing. Only `confirming` calls any of it."""

@@ -24,7 +24,7 @@ class Clues:
         self.package = package
         self.signs = signs
         self.methods = package.methods(scope)
-        self.owner = scope.parent if scope.is_method else None
+        self.owner: Scope | None = scope.parent if scope.is_method else None
         positional, required = parameters(Definition(scope, self.owner))
         if isinstance(scope.node, Function) and scope.node.args.vararg and positional:
             positional.append(scope.node.args.vararg)  # as in `safe_join(root, *paths)`

@@ -39,7 +39,8 @@ def _hides_a_literal(fit: Fit) -> bool:
 def _uses_the_root(fit: Fit) -> bool:
     """Return whether the result is absolute. A function that returns its argument fits too."""
     call = fit.last_sample
-    result = awaiting.made(call.function(*call.arguments, **call.keywords))
+    function: Any = call.function
+    result = awaiting.made(function(*call.arguments, **call.keywords))
     paths = (part for part in (result, *parts(result)) if isinstance(part, str | os.PathLike))
     return any(os.fsdecode(path).startswith("/") for path in paths)
 

@@ -44,7 +44,8 @@ def _resp(clues: Clues) -> Evidence | None:
     if not (_may_read_stream(clues) and clues.has(Sign.STAR)):
         return None
     is_about_resp = clues.is_about(r"\bresp\d?\b|redis|valkey")
-    if sum((clues.has(Sign.DOLLAR), clues.has(Sign.LINES), is_about_resp)) < 2:
+    hints = (clues.has(Sign.DOLLAR), clues.has(Sign.LINES), is_about_resp)
+    if sum(hints) < 2 and not clues.has_own(Sign.STAR, Sign.LINES):
         return None
     is_reader = clues.scope.is_class or clues.is_named(_READS)
     has_markers = clues.has_own(Sign.STAR, Sign.DOLLAR)
@@ -61,12 +62,14 @@ def _sql(clues: Clues) -> Evidence | None:
     )
     is_of_sql = clues.is_about(_OF_SQL)
     if is_named or is_of_sql:
-        replaces = clues.has(Sign.PLACEHOLDER, Sign.QUOTES)
+        replaces = clues.has(Sign.PLACEHOLDER, Sign.LITERALS)
     else:
-        replaces = clues.takes(1) and clues.has_own(Sign.PLACEHOLDER) and clues.has(Sign.QUOTES)
+        replaces = clues.takes(1) and clues.has_own(Sign.PLACEHOLDER) and clues.has(Sign.LITERALS)
     if not (replaces or (is_named and is_of_sql)) or not clues.has_result:
         return None
     is_likely = is_named and replaces and clues.is_about(r"sql|statement")
+    if clues.parameters[0] == "sql" and clues.has_own(Sign.PLACEHOLDER, Sign.LITERALS):
+        is_likely = is_likely or clues.takes(1)
     return Evidence(2 * is_named + is_of_sql + replaces + clues.takes(1), is_likely)
 
 
@@ -79,6 +82,7 @@ def _path(clues: Clues) -> Evidence | None:
         return None
     # A helper that only joins paths has never promised to stay in its root.
     is_exposed = clues.mentions(r"\bur[li]\b|request|untrusted|client|travers|\bstatic|\bsafe")
+    is_exposed = is_exposed or clues.has_own(Sign.TAKES_URL)
     confines = clues.has(Sign.CONFINES_PATHS)
     if not (confines or is_exposed) or clues.has_own(Sign.CHANGES_FILES) or not clues.has_result:
         return None
@@ -156,10 +160,9 @@ def _kv(clues: Clues) -> Evidence | None:
     is_client = clues.has_own(Sign.CLIENT) or Sign.CLIENT in clues.signs.own(writer)
     is_local = not (is_client or clues.mentions("redis|valkey|memcache|mongo|postgres|mysql"))
     is_small = len(clues.methods) <= _MOST_METHODS
-    has_lifetimes = is_plain and is_small and takes_key and clues.has_own(Sign.EXPIRY)
-    is_likely = is_local and ((is_named and (takes_key or not guessed)) or has_lifetimes)
+    is_sure = (takes_key or not guessed) if is_named else (is_plain and is_small and takes_key)
     points = 2 * is_named + is_store + is_plain + 2 * is_local
-    return Evidence(points, is_likely, methods=guessed)
+    return Evidence(points, is_local and is_sure, methods=guessed)
 
 
 def _gossip(clues: Clues) -> Evidence | None:
@@ -202,10 +205,10 @@ def _scheduler(clues: Clues) -> Evidence | None:
     runs = clues.has_method(r"(?:\w+_)?(?:due|pending)|tick|poll")
     is_named = clues.is_named(r"scheduler|\bcron|timer")
     reads_cron = _has_cron_syntax(clues) or clues.has_own(Sign.CRON)
-    if not (is_named or reads_cron or (runs and clues.is_about("schedul|job|task|timer"))):
-        return None
     is_small = len(clues.methods) <= _MOST_METHODS
-    is_sure = (runs or reads_cron) if is_named else (runs and reads_cron and is_small)
+    if not (is_named or (is_small and (runs or reads_cron))):
+        return None
+    is_sure = (runs or reads_cron) if is_named else (runs and reads_cron)
     is_likely = is_sure and not clues.has_own(Sign.CLIENT)
     return Evidence(1 + runs + is_named + 2 * reads_cron, is_likely)
 

@@ -6,7 +6,7 @@ import ast
 import enum
 import itertools
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Package
@@ -27,7 +27,7 @@ class Sign(enum.Enum):
     DOLLAR = enum.auto()
     LINES = enum.auto()
     PLACEHOLDER = enum.auto()
-    QUOTES = enum.auto()
+    LITERALS = enum.auto()
     SQL_VERB = enum.auto()
     ROUTING = enum.auto()
     LITTLE_ENDIAN = enum.auto()
@@ -36,6 +36,7 @@ class Sign(enum.Enum):
     JOINS_PATHS = enum.auto()
     NORMALIZES_PATHS = enum.auto()
     CONFINES_PATHS = enum.auto()
+    TAKES_URL = enum.auto()
     CHANGES_FILES = enum.auto()
     CALENDAR = enum.auto()
     CRON = enum.auto()
@@ -47,12 +48,13 @@ class Sign(enum.Enum):
 
 _IN_NAMES: Final = {
     Sign.LINES: r"readline|readuntil|crlf",
-    Sign.QUOTES: r"literal|sqlparse|sqlglot",
+    Sign.LITERALS: r"literal|sqlparse|sqlglot",
     Sign.ROUTING: r"replica|primary|read_?only|\bwrites?\b",
     Sign.PACKETS: r"packet|\bseq|mysql",
     Sign.JOINS_PATHS: r"\b(?:path\.join|joinpath|safe_join|pathlib|sep|(?:real|norm|abs)path)\b",
     Sign.NORMALIZES_PATHS: r"\b(?:realpath|normpath|abspath|resolve)\b",
     Sign.CONFINES_PATHS: r"relative_to|commonp|\bparents\b|pardir|safe_(?:\w+_)?(?:join|path)",
+    Sign.TAKES_URL: r"unquote|urlsplit|path_info",
     Sign.CHANGES_FILES: r"\b(?:makedirs|mkdir|unlink|rmtree|rename|symlink|write\w*|copy\w+)\b",
     Sign.CALENDAR: r"weekday|timetuple|\bminutes?\b|tm_min|day_of_week",
     Sign.CRON: r"(?<![a-z])cron",
@@ -66,7 +68,7 @@ _IN_TEXTS: Final = {
     Sign.DOLLAR: r"(?m)^\$$|^(?=.*\$)[-+:$*_,#%~>|=!(]{4,}$",
     Sign.LINES: r"\r",
     Sign.PLACEHOLDER: r"(?m)^ ?'?(?:\?|%s|\$\d?|\*{3,}|<\w+>)'? ?$",
-    Sign.QUOTES: r"(?m)^['\"`]{1,3}$|\[\^\\*'|'\.\*",
+    Sign.LITERALS: r"(?m)^['\"`]{1,3}$|\[\^\\*'|'\.\*|\\d\+|\[0-9\]\+",
     Sign.SQL_VERB: r"(?im)(?:^|[(|*^:])(?:select|insert)(?: ?$|[|)\\])",
     Sign.ROUTING: r"(?im)^(?:replica|primary|master|read|write)\w*$",
     Sign.LITTLE_ENDIAN: r"(?m)^(?:little|<[xB]?[IHL]\w{0,4})$",
@@ -152,6 +154,8 @@ class Signs:
         signs |= set(filter(None, map(_sign_of_operator, nodes)))
         if Sign.NORMALIZES_PATHS in signs and "startswith" in names:
             signs.add(Sign.CONFINES_PATHS)
+        if "/" in values and re.search(r"\.l?strip\b|removeprefix", names):
+            signs.add(Sign.TAKES_URL)
         used = (found for node in nodes for found in self._mentioned(node, scope))
         return _Facts(frozenset(signs), list(dict.fromkeys(used)))
 
@@ -181,7 +185,7 @@ def _name_in(node: ast.AST) -> str:
     return node.id if isinstance(node, ast.Name) else ""
 
 
-def _texts_in(values: list[object]) -> Iterator[str]:
+def _texts_in(values: Sequence[object]) -> Iterator[str]:
     for value in values:
         if isinstance(value, str | bytes) and len(value) <= _LONGEST_TEXT:
             yield value.decode("latin-1") if isinstance(value, bytes) else value
