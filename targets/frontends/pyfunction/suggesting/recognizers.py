@@ -14,6 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.signs import Sign
 _WRITES: Final = r"\b(?:encode|serial|dump|write|format|pack\b|build|send|emit|make|create)"
 _READS: Final = r"\b(?:pars|read|decod|load|unpack|feed|deserial|validat|from|next|recv|receive)"
 _OF_SQL: Final = r"sql|\bquery\b|statement|\bstmt"
+_NO_STORE: Final = r"\b(?:dummy|null|no ?op|fake|mock|stub|black hole|headers?$|cache control$)"
 _OF_STORES: Final = r"cach|\blru|key.value|\bkv\b|(?<!file )storage|\ba (?:\w+ )?store\b| stores?$"
 _MOST_METHODS: Final = 25
 """The number of methods above which a class is taken for a facade with many jobs."""
@@ -141,7 +142,7 @@ def _wasm(clues: Clues) -> Evidence | None:
 
 
 def _kv(clues: Clues) -> Evidence | None:
-    if not clues.methods or clues.is_named(r"\b(?:dummy|null|no ?op|fake|mock|stub|black hole)"):
+    if not clues.methods or clues.is_named(_NO_STORE):
         return None
     is_dict = clues.inherits(r"\b(?:\w*[dD]ict|MutableMapping)\b")
     names = store_methods.of_store(clues.methods, is_dict=is_dict)
