@@ -46,6 +46,7 @@ class Trials:
 
     def __init__(self) -> None:
         self._registry = discover()
+        self._deadline_s = 0.0
         self._unimportable: list[TrialResult] = []
         self._results: dict[str, TrialResult] = {}
         """The result of each job, by its name."""
@@ -88,7 +89,9 @@ class Trials:
         batches: dict[str, list[Job]] = {}
         for job in {job.name: job for job in jobs}.values():
             batches.setdefault(_module_of(job) or job.name, []).append(job)
-        deadline_s = time.monotonic() + budget_s
+        if not batches:
+            return
+        self._deadline_s = time.monotonic() + budget_s
         tag = strays.tag()
 
         def count() -> tuple[int, int]:
@@ -96,22 +99,24 @@ class Trials:
 
         # A trial that sleeps must not leave a core idle.
         pool = concurrent.futures.ThreadPoolExecutor(min(len(host.cores()), _MOST_CORES) + 2)
-        with progress.phase("trying the code", budget_s, "jobs", count):
+        with progress.phase("trying the code", budget_s, "jobs", count), pool:
             try:
-                list(pool.map(lambda it: self._run_batch(it, deadline_s, tag), batches.values()))
-            finally:  # after an interruption, the children end with this command
-                pool.shutdown(wait=False, cancel_futures=True)
+                list(pool.map(lambda batch: self._run_batch(batch, tag), batches.values()))
+            except BaseException:  # an interruption must not wait for code that hangs
+                self._deadline_s = 0.0
+                host.kill_tagged(tag)
+                raise
 
-    def _run_batch(self, jobs: Sequence[Job], deadline_s: float, tag: int) -> None:
+    def _run_batch(self, jobs: Sequence[Job], tag: int) -> None:
         module = f"{_module_of(jobs[0])}."
         while jobs := [job for job in jobs if job.name not in self._results]:
             failed = (it for it in self._unimportable if module.startswith(f"{it.module}."))
             if failure := next(failed, None):
                 self._results |= {job.name: failure for job in jobs}
-            elif time.monotonic() > deadline_s:
+            elif time.monotonic() > self._deadline_s:
                 return
             else:
-                results = _answers(jobs, deadline_s, tag)
+                results = _answers(jobs, self._deadline_s, tag)
                 self._unimportable += (result for result in results.values() if result.module)
                 self._results |= results
 
