@@ -10,7 +10,7 @@ from fuzzfarm.targets.resp import TARGET
 from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.resp.subjects.redis_py import replies
-from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients
+from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.resp.tests import own_resp3
 from fuzzfarm.targets.tests import findings, library_sessions
 from fuzzfarm.targets.toolkit import resource
@@ -243,3 +243,9 @@ def test_a_server_finding_is_its_request(monkeypatch, request):
 
     assert (found.rule, found.session[-1].outcome) == (rules.ONE_REPLY.name, "b''")
     assert findings.passes(findings.source_of(found), request)
+
+
+def test_a_hiredis_that_redis_py_cannot_import_is_left_out(monkeypatch):
+    assert Clients().can(Way(2, hiredis=True))
+    monkeypatch.setattr("redis.utils.HIREDIS_AVAILABLE", False)
+    assert not Clients().can(Way(2, hiredis=True))
