@@ -15,6 +15,7 @@ MARKS = {
 }
 EDIT = "An edit that is not committed.\n"
 ISOLATED_ROWS = {"package", "application", "built-in", "subject", "machine", "rust"}
+ISOLATED_ROWS |= {"function-kit", "object-kit"}
 """The rows that reach no server of the developer. The application runs without its entry."""
 
 _PYTHON = """\

@@ -340,8 +340,8 @@ def test_diff(project):
     if selection == "fuzz_pairs":  # the target's package has no function that shows the bug
         assert "no difference" in project.clone("review").type(command).stdout
         return
-    if selection == "sql:literals":  # a wrong answer is a difference, and no crash
-        assert "normalize returns another result" in project.clone("review").type(command).stdout
+    if selection in ("sql:literals", "header", "limiter"):  # a wrong answer is only a difference
+        assert "returns another result" in project.clone("review").type(command).stdout
         return
     if project.row.glue:
         assert "fuzz_sql now crashes" in project.clone("review").type(command, 1).stdout

@@ -151,7 +151,7 @@ class Kit(Declaration, abc.ABC):
     def examples(self, check: str) -> Iterable[bytes]:
         """Return the inputs with which every search begins."""
         del check
-        return self.inputs.examples(EXAMPLES)
+        return self.inputs.examples(1)
 
     def adapt(self, settings: Mapping[str, Any]) -> KitSubject:
         """Return the user's code as a subject. Raise FarmError if it does not fit."""
@@ -247,7 +247,7 @@ class Kit(Declaration, abc.ABC):
         """The way in which two versions of the code are compared."""
         build = self.inputs.grammar.build
         return Comparison(
-            examples=lambda _subject: self.examples(""),
+            examples=lambda _subject: self.inputs.examples(EXAMPLES),
             draw=lambda _subject, rng: build(drawing.from_random(rng)),
             mutate=lambda _subject, data, words, rng: self.inputs.mutated(data, words, rng),
             of_stored=lambda _subject, data: data if len(data) <= MOST_COMPARED_BYTES else None,
