@@ -36,7 +36,15 @@ if TYPE_CHECKING:
     metavar="NAME",
     help="With --language, choose the kind of code if the target tests several, such as classify.",
 )
-def command(name: str, package: str, language: str | None, operation: str | None) -> None:
+@click.option(
+    "--for",
+    "code",
+    metavar="MODULE:NAME",
+    help="Import this Python code in the adapter for the built-in target NAME.",
+)
+def command(
+    name: str, package: str, language: str | None, operation: str | None, code: str | None
+) -> None:
     """Generate a working sample target in your project.
 
     \b
@@ -44,6 +52,7 @@ def command(name: str, package: str, language: str | None, operation: str | None
       fuzz new rows                    # generate a target named rows
       fuzz new rows --package fuzzing  # put it into the folder fuzzing
       fuzz new resp --language rust    # test a RESP parser in Rust
+      fuzz new kv --for mylib:Shelf    # write an adapter for a Python store
 
     NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
@@ -52,11 +61,13 @@ def command(name: str, package: str, language: str | None, operation: str | None
     For a built-in target such as resp or kv, it writes the outline of an adapter. With --language,
     that is a program, which is also added to pyproject.toml.
     """
-    from fuzzfarm.harness.commands import scaffold
+    from fuzzfarm.harness.commands import adapter_outlines, scaffold
     from fuzzfarm.targets.discovery import registry, selection
 
     here = pathlib.Path.cwd()
     known = registry.discover(here)
+    if language is not None and code is not None:
+        raise FarmError("--for names Python code: remove it, or remove --language")
     if language is not None:
         _write_program(name, known, language, operation)
         return
@@ -64,12 +75,14 @@ def command(name: str, package: str, language: str | None, operation: str | None
         raise FarmError("--operation applies only to a program: add --language")
     taken = known.found.get(name)
     is_adapter = taken is not None and any(it.of_target for it in taken.target.subjects.values())
+    if not is_adapter and code is not None:
+        raise FarmError(f"--for needs a built-in target such as kv, and {name!r} is none")
     if not is_adapter:
         scaffold.check_name(name, known)
     file = scaffold.project_file(here)
     module = scaffold.module_of(package, file.parent)
     if is_adapter:
-        _explain_adapter(name, *scaffold.write_adapter(name, file.parent / package), file)
+        _explain_adapter(name, *adapter_outlines.write(name, file.parent / package, code), file)
         return
     folder = scaffold.write(name, file.parent / package, module)
     line = scaffold.register(file, module)

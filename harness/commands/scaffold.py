@@ -1,4 +1,4 @@
-"""Generates a sample target, or the outline of an adapter, in the user's project: `fuzz new`."""
+"""Generates a sample target in the user's project: `fuzz new`."""
 
 from __future__ import annotations
 
@@ -106,21 +106,6 @@ def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
     if not (package / "__init__.py").exists():
         (package / "__init__.py").write_text(PACKAGE, encoding="utf-8")
     return folder
-
-
-def write_adapter(target: str, package: pathlib.Path) -> tuple[pathlib.Path, list[str]]:
-    """Write the outline of an adapter for a built-in target, and return it with what it defines.
-
-    Raise FarmError if the file already exists.
-    """
-    file = package / f"{target}_adapter.py"
-    if file.exists():
-        raise FarmError(f"{file} already exists: edit it, or remove it")
-    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates" / "adapters"
-    text = (templates / f"{target}.py.txt").read_text(encoding="utf-8")
-    package.mkdir(parents=True, exist_ok=True)
-    file.write_text(text, encoding="utf-8")
-    return file, re.findall(r"(?m)^(?:def|class) (\w+)", text)
 
 
 def _defines_target(file: pathlib.Path) -> bool:
