@@ -96,7 +96,8 @@ class Console:
             case Noticed(message=message):
                 self._line(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
-                if job_lines.is_first_refusal(self._record, job):
+                waits = self._summarizes and job_lines.waits_for_summary(job, message)
+                if job_lines.is_first_refusal(self._record, job) and not waits:
                     self._line(f"{job.partition('#')[0]}: cannot run: {message}")
             case RunFinished() as finished_run:
                 self._close()

@@ -96,6 +96,11 @@ def is_first_refusal(record: RunRecord, job: str) -> bool:
     return refusals.count((subject_of(job), record.refused[job])) == 1
 
 
+def waits_for_summary(job: str, message: str) -> bool:
+    """Return whether a refusal shows calls of the user's code, which are too long to repeat."""
+    return patterns.is_code(job.partition("#")[0]) and "\n" in message
+
+
 def shared_lines(record: RunRecord) -> Iterator[str]:
     """Yield the totals of the jobs that share a line. They have no timings, as a gate requires."""
     finished = _checks(record)
@@ -126,6 +131,10 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
     problems = {job.partition("#")[0]: problem for job, problem in record.not_tested.items()}
     remarks = []
     refusals = record.refusals()
+    first: dict[str, str] = {}
+    for job, message in sorted(refusals.items()):
+        if waits_for_summary(job, message):  # a folder or an answer may differ in each worker
+            refusals[job] = first.setdefault(subject_of(job), message)
     for job, message in sorted(refusals.items()):
         if job not in problems:
             alike = [other for other in refusals if subject_of(other) == subject_of(job)]

@@ -69,7 +69,7 @@ def test_a_death_in_the_very_first_call_is_a_crash_only_after_an_earlier_run(tmp
     farm = project(tmp_path, NORMALIZER, "ctypes.string_at(0)")
     done = farm.fuzz("run", selection, *SHORT)
     assert (done.code, farm.crashes) == (2, {})
-    assert "b = 1') ends the process with SIGSEGV" in done.stdout
+    assert "b = 1')\n  it ends the process with SIGSEGV" in done.stdout
     assert project(tmp_path, NORMALIZER, "pass").fuzz("run", selection, *SHORT).code == 0
     done = project(tmp_path, NORMALIZER, "ctypes.string_at(0)").fuzz("run", selection, *SHORT)
     assert (done.code, ">>> normalize(" in done.stdout) == (1, True), done.stdout

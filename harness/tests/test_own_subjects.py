@@ -199,8 +199,7 @@ def test_the_setting_decides_a_bare_run_and_its_features_add_checks(farm):
 def test_a_wrong_shape_is_reported_once(farm):
     done = farm.fuzz("run", "sql@edge:count", *SHORT)
     assert done.code == 2
-    for output in (done.stdout, done.stderr):
-        assert output.count("The target takes normalize(str)") == 1
+    assert (done.stdout + done.stderr).count("does not fit") == 1
     assert "tested your code" not in done.stdout
 
 

@@ -244,7 +244,8 @@ def test_a_program_that_fails_on_its_sample_is_a_crash_on_first_contact(farm, fa
     assert 'fuzz_normalize(FUZZ_DATA("SELECT a FROM t WHERE b = 1"));' in done.stdout
 
 
-def test_an_answer_of_another_kind_names_the_task(tmp_path):
+def test_an_answer_of_another_kind_names_the_operation(tmp_path):
     done = scripted(tmp_path, reply="'ok 7'").fuzz("run", "sql:total", *SHORT)
     assert done.code == 2
-    assert "returns 7. Its task is this: Return the statement without" in done.stdout
+    assert "does not fit `normalize` in docs/reference/programs.md\n  tried: " in done.stdout
+    assert "\n  it returned 7\n  next: correct the calls" in done.stdout

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.support import signatures
 
-_VARIADIC: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
+VARIADIC: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
 
 class Role(NamedTuple):
@@ -98,7 +98,7 @@ def match(
         signature = signatures.signature(function)
     except (TypeError, ValueError):  # a compiled function may have no signature
         return Binding()
-    parameters = [each for each in signature.parameters.values() if each.kind not in _VARIADIC]
+    parameters = [each for each in signature.parameters.values() if each.kind not in VARIADIC]
     first = [each for each in parameters[:leading] if each.kind is not each.KEYWORD_ONLY]
     others = parameters[len(first) :]
     role_of: dict[str, str] = {}

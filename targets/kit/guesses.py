@@ -62,10 +62,10 @@ class Question:
         answers = f"if so, set {self.confirming} to have it checked; if not, set {self.denying}"
         remarks.ask(self.doubt, [*self.session, answers])
 
-    def as_error(self, code: Code) -> FarmError:
+    def as_error(self) -> FarmError:
         """Return the error for a question about a part without which no check can run."""
-        answers = f"if so, set {self.confirming} to have it checked; if not, {self.denying}"
-        return FarmError("\n  ".join([f"{code.name}: {self.doubt}", *self.session, answers]))
+        answers = (f"if so, set {self.confirming} to have it checked", f"if not, {self.denying}")
+        return FarmError("\n  ".join([self.doubt, *self.session, *answers]))
 
 
 def about_method(operation: str, name: str, meaning: str, session: Sequence[str]) -> Question:

@@ -11,7 +11,7 @@ from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.kit.code import Code
+from fuzzfarm.targets.kit.code import BUILT_IN, Code
 from fuzzfarm.targets.toolkit import remarks, resource
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.contracts import Contract
@@ -65,12 +65,13 @@ class ProgramCode(Code):
         """Return the class with which the stand-in passes a rejection on."""
         return (), (InputError,)
 
-    def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> str:
-        """Return the task of a function, or else the page that lists those of all methods."""
-        del target, shapes
-        if self.interface.is_object:
-            return f"See the operations of a {self.interface.name} in {languages.PAGE}"
-        return f"Its task is this: {self.interface.operations[0].task.removesuffix('.')}"
+    def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> tuple[str, str]:
+        """Return the words for the operations that the program owes, and the user's next step."""
+        name = self.interface.name
+        expected = f"`{name}` in {languages.PAGE}"
+        if target not in BUILT_IN:
+            expected, _ = super().advice_on_shapes(target, shapes)
+        return expected, f"correct the calls that your program's glue makes for `{name}`"
 
     def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
         """Return the context in which a call may take this much longer, and else raises Overrun."""

@@ -5,6 +5,7 @@ Code that fits no shape is the user's mistake on first contact, and a crash from
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import functools
 import pathlib
@@ -14,10 +15,9 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, TypeVar
 
-from fuzzfarm.targets.kit import accidents
+from fuzzfarm.targets.kit import accidents, misfits
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.program_code import code_of
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import calls, contracts
 from fuzzfarm.targets.toolkit.calls import Call, Ending, FatalCall
 from fuzzfarm.targets.toolkit.contracts import KEEPS_CONTRACT, BrokenSampleError, Contract
@@ -50,9 +50,23 @@ class _Attempt(NamedTuple):
         verb = "returns" if self.has_returned else "raises"
         return f"{self.description or 'a sample'} {verb} {shown(outcome)[:SHOWN_CHARACTERS]}"
 
+    def as_evidence(self) -> list[str]:
+        """Return the lines that show the attempt to a user whose code fits no shape."""
+        if not self.calls:
+            answer = misfits.answered(self.outcome, self.has_returned)
+            return [f"tried: {self.description or 'a sample'}", answer]
+        if self.calls[-1].value is None and self.outcome is not None:  # a job runs later
+            return misfits.tried(self.calls, f"the outcome was {shown(self.outcome)}")
+        return misfits.tried(self.calls)
+
 
 class MisfitError(Exception):
     """The code has none of a target's shapes. The message is the reason, if there is a sure one."""
+
+    def __init__(self, reason: str = "", closest: Sequence[Call] = ()) -> None:
+        super().__init__(reason)
+        self.closest = closest
+        """The calls to show, if the target knows better than the sampler which came closest."""
 
 
 class Sampler:
@@ -151,23 +165,25 @@ class Sampler:
             detail = f'its shape was "{self._owed.shape}"'
             broken = _broken("the code no longer answers its sample", detail, cause)
             return self._with_closest_calls(broken)
-        verdict = "does not fit" if reason else "has a bug or does not fit"
-        # Each worker reports this, and only equal messages are merged.
-        return FarmError(
-            f"{self.code.name} {verdict} the target {target}: {calls.without_addresses(cause)}. "
-            + self.code.advice_on_shapes(target, shapes)
-        )
+        attempt = self._closest_attempt()
+        if misfit.closest:
+            evidence = misfits.tried(misfit.closest)
+        elif attempt and not reason:
+            evidence = attempt.as_evidence()
+        else:
+            evidence = misfits.with_call(cause, attempt.calls if attempt else ())
+        return misfits.error(self.code, target, shapes, evidence)
 
-    def verdict_on_fatal(self, fatal: FatalCall) -> Exception:
+    def verdict_on_fatal(
+        self, fatal: FatalCall, target: str = "", shapes: Sequence[str] = ()
+    ) -> Exception:
         """Return the crash or the usage error for a sample that has never returned."""
         ending = "does not return" if fatal.is_hang else f"ends the process with {fatal}"
         sample = f"{fatal.calls[-1].without_outcome()} {ending}"
         # A wrong argument may kill compiled code, and a guessed method may wait on purpose.
         if not self._owed.shape and (fatal.is_first or fatal.is_hang):
-            return FarmError(
-                f"{self.code.name} fails on a small sample, as {sample}: fix that, or write an "
-                "adapter if it expects another kind of input"
-            )
+            evidence = misfits.tried(fatal.calls, f"it {ending}")
+            return misfits.error(self.code, target, shapes, evidence)
         broken = BrokenSampleError(fatal.error, sample)
         broken.calls = self._with_creation(fatal.calls)
         return broken
@@ -234,11 +250,12 @@ def _broken(summary: str, detail: str, sample: str) -> BrokenSampleError:
 
 
 def adapter(
-    target: str, shapes: Sequence[str], load: Callable[[Settings], Code] = code_of
+    target: str, shapes: Sequence[str] = (), load: Callable[[Settings], Code] = code_of
 ) -> Callable[[Callable[[Sampler], T]], Callable[[Settings], T]]:
     """Return a decorator that makes a target's adapter from a function that takes the samples.
 
     The adapter raises BrokenSampleError for a crash, and FarmError for a mistake of the user's.
+    `shapes` describes the code that a kit takes. A built-in target has a page for that instead.
     """
 
     def decorate(learn: Callable[[Sampler], T]) -> Callable[[Settings], T]:
@@ -265,13 +282,13 @@ def _learned(
     sampler: Sampler, learn: Callable[[Sampler], T], target: str, shapes: Sequence[str]
 ) -> T:
     try:
-        with _stopping_hangs(sampler):
+        with _stopping_hangs(sampler, target, shapes):
             return learn(sampler)
     except MisfitError as misfit:
         verdict = sampler.verdict_on(misfit, target, shapes)
         raise verdict from getattr(verdict, "failure", None)
     except FatalCall as fatal:
-        raise sampler.verdict_on_fatal(fatal) from None
+        raise sampler.verdict_on_fatal(fatal, target, shapes) from None
     except SystemExit as error:
         raise _broken("the code exits on a small sample", "", shown(error)) from error
     except BaseException as error:
@@ -301,7 +318,7 @@ class _Hang(BaseException):
 
 
 @contextlib.contextmanager
-def _stopping_hangs(sampler: Sampler) -> Iterator[None]:
+def _stopping_hangs(sampler: Sampler, target: str, shapes: Sequence[str]) -> Iterator[None]:
     """Stop a call that is running at two ticks of a CPU timer in a row.
 
     The limit thus applies to each call and not to all samples, and a busy machine cannot reach it.
@@ -318,17 +335,17 @@ def _stopping_hangs(sampler: Sampler) -> Iterator[None]:
 
     handler = signal.signal(signal.SIGVTALRM, tick)
     timer = signal.setitimer(signal.ITIMER_VIRTUAL, SAMPLE_CPU_S, SAMPLE_CPU_S)
+    begun: collections.deque[Call] = collections.deque(maxlen=1)
     try:
-        yield
+        with calls.announcing(begun.append):
+            yield
     except _Hang as hang:
         if sampler.contract.shape:  # the sample was of the kind that the code takes
             raise _broken(
                 "the code hangs on a small sample", "", f"it is still running at {hang}"
             ) from None
-        raise FarmError(
-            f"{sampler.code.name} hangs on a small sample, at {hang}: "
-            "fix that, or write an adapter if it expects another kind of input"
-        ) from None
+        evidence = misfits.tried(begun, f"it hangs at {hang}")
+        raise misfits.error(sampler.code, target, shapes, evidence) from None
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
         signal.signal(signal.SIGVTALRM, handler or signal.SIG_DFL)

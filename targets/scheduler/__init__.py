@@ -64,7 +64,7 @@ TARGET = Target(
         ),
         CODE: code_subject(
             "scheduler",
-            "your scheduler, or your function for the next time",
+            "your scheduler, your cron matcher, or your function for the next time",
             ("concurrent",),
             has_examples=True,
         ),

@@ -1,8 +1,8 @@
 """The interface of a subject of this target.
 
-Your code is a `NextTime` function or a class with the methods in `checks/operation_table.py`, and
-may declare `Features`. The built-in cron libraries also provide `Cron`, for the checks that need to
-know their whole dialect.
+Your code is a `NextTime` function, a matcher, or a class with the methods in
+`checks/operation_table.py`, and may declare `Features`. The built-in cron libraries also provide
+`Cron`, for the checks that need to know their whole dialect.
 """
 
 from __future__ import annotations
@@ -27,6 +27,9 @@ if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron si
 
 NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
 """A function that returns the first match of an expression after a time, in that time's zone."""
+
+IsDue = Callable[[Timeline, str, datetime.datetime], bool]
+"""A function that returns whether an expression matches a time, in that time's zone."""
 
 
 ADDING: Final = tuple(row.name for row in operation_table.TABLE.values() if row.timing)
@@ -126,15 +129,18 @@ class Features:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Parts:
-    """A subject of the check `due`. It has either `scheduler` or `next_time`."""
+    """A subject of the check `due`. It has one of `scheduler`, `next_time` and `matches`."""
 
     features: Features
     scheduler: Callable[[Timeline], JobScheduler] | None = None
     """The function that creates a scheduler without jobs."""
     next_time: Callable[[Timeline], NextTime] | None = None
     """The function that returns the subject's function."""
+    matches: IsDue | None = None
+    ignores_seconds: bool = True
+    """Whether `matches` takes a time to be due for its whole minute."""
     names: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    """The subject's own name for each method that it has, or for `next_time`."""
+    """The subject's own name for each method that it has, or for `next_time` or `matches`."""
     is_asynchronous: bool = False
     has_threads: bool = False
     has_timers: bool = False

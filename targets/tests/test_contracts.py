@@ -67,8 +67,12 @@ def contract_of(adapt, name):
     ],
 )
 def test_a_wrong_answer_to_the_sample_is_a_mistake_only_on_first_contact(adapt, name, old, new):
-    with pytest.raises(FarmError, match="does not fit"):
+    with pytest.raises(FarmError, match="does not fit") as raised:
         adapt(name, old, new)
+    _, *lines = str(raised.value).splitlines()
+    assert len(lines) <= 3
+    assert max(map(len, lines)) <= 100
+    assert f"fuzz new {SOURCES[name][0]} --for subject_version_0:subject" in lines[-1]
     known = contract_of(adapt, name)
     with pytest.raises(BrokenSampleError, match="no longer answers its sample"):
         adapt(name, old, new, known)
@@ -103,6 +107,22 @@ def test_an_accident_on_a_fitting_call_is_a_crash_on_first_contact(adapt, name, 
 def test_an_exception_for_the_wrong_type_of_argument_is_a_mistake(adapt, new):
     with pytest.raises(FarmError, match="does not fit"):
         adapt("sql", "(sql):", new)
+
+
+def test_the_misfit_of_a_users_kit_is_shown_the_shape_of_that_kit():
+    @sampling.adapter("headers", ["parse(str) -> dict"])
+    def adapt(sampler):
+        sampler.sample("a=1")
+        raise sampling.MisfitError
+
+    with pytest.raises(FarmError) as raised:
+        adapt({"module": "shlex", "qualname": "split", "own": ["shlex"]})
+    assert str(raised.value).splitlines() == [
+        "the code does not fit the kit headers",
+        "  tried: split('a=1')",
+        "  it returned ['a=1']",
+        "  next: name a wrapper with the shape parse(str) -> dict",
+    ]
 
 
 def test_a_broken_parser_does_not_become_a_classifier(adapt):

@@ -71,7 +71,8 @@ class GateConsole:
             case Noticed(message=message):
                 _print_stderr(with_short_names(f"{job}: {message}" if job else message))
             case JobRefused(message=message) if job_lines.is_first_refusal(self._record, job):
-                _print_stderr(f"{job}: cannot run: {with_short_names(message)}")
+                if not job_lines.waits_for_summary(job, message):
+                    _print_stderr(f"{job}: cannot run: {with_short_names(message)}")
             case JobFinished(note=note) if mutator_errors.WARNING in note:
                 _print_stderr(f"{job}: {note}")
             case RunFinished() as finished:

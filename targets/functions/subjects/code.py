@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any
 
 import wasmtime
 
@@ -19,8 +19,6 @@ from fuzzfarm.targets.toolkit.kinds import Described
 from fuzzfarm.targets.toolkit.program.settings import in_record
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.wasm.subjects import conventions
-
-SHAPES: Final = ("a class with the methods deploy(name, module) and invoke(name, payload)",)
 
 
 class Failure(str):
@@ -122,7 +120,7 @@ def unfit_checks(described: Described) -> dict[str, str]:
     return unfit
 
 
-@adapter("functions", SHAPES)
+@adapter("functions")
 def adapt(sampler: Sampler) -> OwnRuntime:
     """Return the user's runtime as a subject."""
     return OwnRuntime(sampler)

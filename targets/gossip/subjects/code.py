@@ -25,11 +25,6 @@ from fuzzfarm.targets.toolkit.world import surroundings
 from fuzzfarm.targets.toolkit.world.hosts import BEGIN_S, World
 from fuzzfarm.targets.toolkit.world.loop import LIFE
 
-SHAPES: Final = (
-    "Node(name, seeds) with tick(now), which returns (peer, data) pairs, receive(data, now), and "
-    "members(), which returns the live names",
-    "Node(host, join) with async run() and members()",
-)
 _LARGEST_DATAGRAM_BYTES: Final = 65_507
 _SAMPLE_TICKS: Final = 5
 
@@ -47,7 +42,7 @@ class OwnNodes(Implementation):
         return cls(functools.partial(OwnNode, code, features), features, _surroundings, code=code)
 
 
-@adapter("gossip", SHAPES, imported)
+@adapter("gossip", load=imported)
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's node as a subject."""
     code = sampler.code

@@ -130,8 +130,8 @@ def test_healing_is_demanded_only_if_it_is_declared():
         (samples.Replica, "map=owned", r"needs set\(key, value, ttl\)"),
     ],
 )
-def test_a_wrong_shape_is_shown_with_the_expected_ones(node, declarations, reason):
-    with pytest.raises(FarmError, match=rf"{reason}.*tick\(now\).*async run.*fuzz new gossip"):
+def test_a_wrong_shape_gets_the_call_and_the_next_step(node, declarations, reason):
+    with pytest.raises(FarmError, match=rf"{reason}.*\n.*fuzz new gossip --for"):
         machine_of(node, declarations)
 
 

@@ -35,13 +35,8 @@ from fuzzfarm.targets.toolkit import calls as recorded
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 
-__all__ = ["SHAPES", "Calls", "OwnStore", "Shape", "adapt"]
+__all__ = ["Calls", "OwnStore", "Shape", "adapt"]
 
-SHAPES: Final = (
-    "a class or function that needs no arguments but a folder or path, and makes a mapping or an "
-    "object with get(key), set(key, value) and delete(key), or with other names for them in the "
-    "setting `methods`",
-)
 _REQUIRED: Final = [row.name for row in STEPS if row.is_required]
 _OPTIONAL: Final = [name for name in method_names.BASIC if name not in _REQUIRED]
 """The operations that are sampled first, because the samples of others need their units."""
@@ -54,7 +49,7 @@ _LONGEST_HISTORY_S: Final = 4000
 _KEYS_IN_A_CASE: Final = 3
 
 
-@adapter("kv", SHAPES, imported)
+@adapter("kv", load=imported)
 def adapt(sampler: Sampler) -> OwnStore:
     """Return the user's store as a subject."""
     code = sampler.code
@@ -214,8 +209,8 @@ def _with_marker(calls: Calls) -> Calls:
             f"is {calls.shape.methods['get']}() meant to return None for a missing key?",
             sample_sessions.written(calls.shape.life, "store", [*creation, *made]),
             f'shape = "{calls.shape.name}"',
-            "write an adapter with `fuzz new kv`, because that result looks like a value",
-        ).as_error(code)
+            f"run `{code.adapter_command('kv')}`, because that result looks like a value",
+        ).as_error()
     return calls.changed(marker=marker)
 
 
@@ -239,7 +234,7 @@ def _confirm_deletion(samples: MethodSamples) -> None:
             samples.session([*made]),
             f'methods.delete = "{name}"',
             "name the right method there",
-        ).as_error(code)
+        ).as_error()
 
 
 def _learn_expiry_and_counters(

@@ -24,11 +24,6 @@ from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
 from fuzzfarm.targets.toolkit.values import flattened, scalars
 
-SHAPES: Final = (
-    "a packet reader: read(stream), parse(bytes), or a class with feed(bytes)",
-    "statement_id(payload), which returns a number",
-    "classify(str), which returns one value for all reads and another for writes",
-)
 FIRST = b"\x03SELECT 'first'"
 SECOND = b"\x03DO 2"
 SAMPLE_ID: Final = 0x04030201
@@ -44,7 +39,7 @@ Fitting = Iterator[tuple[str, Callable[[], Parts]]]
 """The shapes that fit, each with a function that holds it against the contract."""
 
 
-@adapter("mysql", SHAPES)
+@adapter("mysql")
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's code as a subject."""
     code = sampler.code

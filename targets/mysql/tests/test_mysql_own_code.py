@@ -138,6 +138,6 @@ def test_joining_is_demanded_only_if_it_is_declared():
         check(data, jobs("mysql", from_stream, "joins")[1])
 
 
-def test_a_wrong_shape_is_shown_with_the_expected_ones():
-    with pytest.raises(FarmError, match=r"does not fit.*packet reader.*statement_id.*classify"):
+def test_a_wrong_shape_gets_the_call_and_the_next_step():
+    with pytest.raises(FarmError, match=r"mysql.md\n  tried: escape.*\n.*\n.*--for re:escape"):
         jobs("mysql", re.escape)

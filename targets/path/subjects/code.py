@@ -21,9 +21,6 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
 
-SHAPES: Final = (
-    "resolve(root, url_path), which returns the file's path, and None or an error to reject",
-)
 _SAMPLES: Final = ("hello.txt", "docs/guide.txt", "index.html")
 _PUBLIC: Final = frozenset(path for name in site.PUBLIC for path in (f"/{name}", url_of(name)))
 
@@ -88,7 +85,7 @@ class Shape:
         return self.code(given, root)
 
 
-@adapter("path", SHAPES)
+@adapter("path")
 def adapt(sampler: Sampler) -> ResolverSubject:
     """Return the user's resolver as a subject."""
     code = sampler.code

@@ -122,8 +122,8 @@ def is_safe(root, url):
     return by_real_path(root, url) is not None
 
 
-def test_a_wrong_shape_is_shown_with_the_expected_one():
-    with pytest.raises(FarmError, match=r"is_safe\(root, '/hello.txt'\) returns True.*resolve\("):
+def test_a_wrong_shape_gets_the_call_and_the_next_step():
+    with pytest.raises(FarmError, match=r"'/hello.txt'\)\n  it returned True\n.*fuzz new path"):
         jobs("path", is_safe)
 
 

@@ -28,16 +28,11 @@ from fuzzfarm.targets.resp.subjects import styles
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-SHAPES: Final = (
-    "parse(bytes), which returns a value with the number of bytes used or with the rest",
-    "a class with feed(bytes), which returns the values or has a method that does",
-    "read(stream) for a file, a socket or an asyncio stream",
-)
 _WORDS: Final = ({b"GET", b"KEY"}, {b"PING"})
 """The words of the two commands in the sample."""
 
 
-@adapter("resp", SHAPES)
+@adapter("resp")
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's parser as a subject."""
     code = sampler.code

@@ -116,17 +116,17 @@ def test_a_sample_fits_if_each_value_has_most_of_its_own_command(values, fits):
 
 
 @pytest.mark.integration
-def test_a_wrong_shape_is_shown_with_the_expected_ones():
-    with pytest.raises(FarmError, match=r"no_parser\(b'\*2.* returns 36\. .*feed.*fuzz new resp"):
+def test_a_wrong_shape_gets_the_call_and_the_next_step():
+    with pytest.raises(FarmError, match=r"no_parser\(b'\*2.*\n  it returned 36\n.*fuzz new resp"):
         jobs("resp", own.no_parser)
 
 
 @pytest.mark.parametrize("target", ["resp", "sql", "path", "mysql", "wasm"])
 def test_a_constructor_that_keeps_its_argument_is_not_taken_for_the_parser(target):
-    with pytest.raises(FarmError, match=r"name one of its methods, as in \S+:OnStream\.read\. "):
+    with pytest.raises(FarmError, match=r"name one of its methods, as in \S+:OnStream\.read\n"):
         jobs(target, own.OnStream)
 
 
 def test_code_that_wants_a_stream_is_shown_with_what_it_reads_from_one():
-    with pytest.raises(FarmError, match=r"twice on a stream of .* returns \[b'\*2"):
+    with pytest.raises(FarmError, match=r"only_a_line\(io.BytesIO\(b'\*2.*\n  it returned b'\$3"):
         jobs("resp", own.only_a_line)

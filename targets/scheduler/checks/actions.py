@@ -1,4 +1,4 @@
-"""The record of one step on a scheduler, or of one question to a function for the next time."""
+"""The record of one step on a scheduler, or of one question to a function or a matcher."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.targets.scheduler.interface import Behavior
 
 
 class Action(NamedTuple):
-    """An operation of the table, `next_time`, or one of the following steps.
+    """An operation of the table, `next_time`, `matches`, or one of the following steps.
 
     - `create`, `reopen` and `close` are the life cycle.
     - `behave` changes the callback of a job.
@@ -33,6 +33,11 @@ class Action(NamedTuple):
     """Whether the scheduler is closed before it is reopened."""
     ticks: int = 1
     """How often a tick is made, because an exception ends it."""
+
+    @property
+    def is_question(self) -> bool:
+        """Whether the step needs no scheduler, and so has a timeline of its own."""
+        return self.name in ("next_time", "matches")
 
     @property
     def due_s(self) -> float:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.due.matches import Matches, chosen_times
 from fuzzfarm.targets.scheduler.checks.due.model import AnyCronJob, InvalidJob, Job, slots_within
 from fuzzfarm.targets.scheduler.checks.due.next_times import FAR, NextTimes, OwedTime
 from fuzzfarm.targets.scheduler.checks.due.steps import Steps
@@ -93,6 +94,10 @@ def judge(probe: Probe, parts: OwnParts, log: StepLog[Action]) -> None:
     if parts.scheduler is not None:
         _play(probe, parts, log)
         return
+    if parts.matcher is not None:
+        if parts.matcher.can_take(probe.expression):
+            _match(probe, Matches(parts, log))
+        return
     state = NextTimes(parts, log)
     state.expression, state.zone = probe.expression, probe.zone
     if is_plain and not probe.only:
@@ -153,6 +158,56 @@ def _ask(state: NextTimes, probe: Probe, parts: OwnParts, meanings: Sequence[Bou
         raise rules.NEXT_TIME.broken(_wrong_time(state, probe, answer, meanings))
 
 
+def _match(probe: Probe, state: Matches) -> None:
+    """Ask a matcher about the start of a probe, or about the chosen times if that has ticks."""
+    features = state.parts.features
+    state.expression, state.zone = probe.expression, probe.zone
+    times_s = [probe.start_s]
+    if probe.ticks:
+        times_s = chosen_times(probe.expression, probe.zone, probe.start_s, features)
+    is_exact = is_portable(probe, features) and probe.only is not Demand.SURVIVES
+    meanings = meanings_of(probe, features)
+    # Code may take further fields for a command. The gate knows better, because it has a base.
+    is_judged = probe.only is Demand.MATCHES or not (probe.only or probe.expression.count(" ") > 4)
+    for at_s in times_s:
+        if is_exact:
+            state.check_at(at_s)
+            continue
+        answer = state.check_invalid_at(at_s)
+        if answer is None or not (is_judged and meanings) or state.allows(answer, at_s, meanings):
+            continue
+        if probe.only or _matches_terms(state, probe, at_s):
+            violation = state.wrong_answer(answer, at_s)
+            raise rules.MATCHES.broken(blamed(state.parts, _suspected(probe, features), violation))
+
+
+def _matches_terms(state: Matches, probe: Probe, at_s: float) -> bool:
+    """Return whether a matcher reads each unusual term rightly by itself, at and near a time."""
+    features = state.parts.features
+    for expression in _lone_terms(probe, ("*",) * len(_MIDNIGHT)):
+        alone = Probe(expression)
+        meanings = meanings_of(alone, features)
+        if is_portable(alone, features):
+            continue
+        for near_s in chosen_times(expression, probe.zone, at_s, features):
+            try:
+                answer = state.is_due(expression, near_s)
+            except Exception:  # it does not know the term
+                return False
+            if not state.allows(answer, near_s, meanings):
+                return False
+    return True
+
+
+def _lone_terms(probe: Probe, others: Sequence[str]) -> list[str]:
+    """Return an expression for each term of a probe, with `others` in the remaining fields."""
+    fields = probe.expression.split(" ")
+    if len(fields) != len(others):
+        return [probe.expression]
+    terms = ((at, term) for at, text in enumerate(fields) for term in text.split(","))
+    return [" ".join(replaced(others, at, term)) for at, term in terms]
+
+
 def _require_zone(probe: Probe, answer: object) -> None:
     if isinstance(answer, datetime.datetime) and answer.tzinfo is None:
         summary = "the next time has lost its zone"
@@ -167,12 +222,7 @@ def _knows_terms(state: NextTimes, probe: Probe) -> bool:
     Otherwise the term is invalid in the code's dialect, and an invalid expression may be accepted.
     """
     features = state.parts.features
-    fields = probe.expression.split(" ")
-    lone = [probe.expression]
-    if len(fields) == len(_MIDNIGHT):
-        terms = ((at, term) for at, text in enumerate(fields) for term in text.split(","))
-        lone = [" ".join(replaced(_MIDNIGHT, at, term)) for at, term in terms]
-    for expression, days in itertools.product(lone, (0, 75, 146)):
+    for expression, days in itertools.product(_lone_terms(probe, _MIDNIGHT), (0, 75, 146)):
         alone = Probe(expression, start_s=PLAIN_START_S + days * 86_400)
         if not is_portable(alone, features):
             after = moment_of(alone.start_s)

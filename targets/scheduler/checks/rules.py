@@ -1,4 +1,4 @@
-"""The rules for every scheduler, and every function for the next time."""
+"""The rules for every scheduler, every matcher and every function for the next time."""
 
 from __future__ import annotations
 
@@ -13,6 +13,12 @@ ACCEPTS: Final = Rule("accepts", "A valid expression or call is not rejected.", 
 NEXT_TIME: Final = Rule(
     "next-time",
     "The next time is the first match after the given one.",
+    _CRONTAB,
+    needs=("weekday-zero",),
+)
+MATCHES: Final = Rule(
+    "matches",
+    "A time is due exactly if the expression selects its minute.",
     _CRONTAB,
     needs=("weekday-zero",),
 )

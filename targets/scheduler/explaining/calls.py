@@ -15,6 +15,7 @@ from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock, time_literal
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_matchers import Matcher
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span, bound
 from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.toolkit.calls import Call
@@ -67,6 +68,8 @@ class StepWriter(CallWriter):
         """Return the call of the function, or of a method of the variable `scheduler`."""
         parts = self._parts
         code = parts.code
+        if parts.matcher is not None:
+            return self._question(parts.matcher, step)
         roles = parts.calls[step.name]
         if parts.shape is not None:
             method = parts.shape.methods[step.name]
@@ -79,6 +82,22 @@ class StepWriter(CallWriter):
         _, _, name = code.name.qualname.rpartition(".")
         call = dataclasses.replace(self._call_of(code.function, roles, step), operation=name)
         return self.expression(call, self.creation(step))
+
+    def _question(self, matcher: Matcher, step: Action) -> str:
+        """Return the one or two calls that ask a matcher."""
+        code = matcher.code
+        self._zone = step.zone
+        moment = moment_of(step.at_s, step.zone)
+        call = matcher.call_of(code.owner or code.function, matcher.first, step.expression, moment)
+        more = [*map(Source, self._clock.fake.arguments)]
+        source = self.expression(Call.of(call, more, None))
+        if not matcher.method:
+            return source
+        if source.startswith("await "):
+            source = f"({source})"
+        call = matcher.call_of(code.function, matcher.second, step.expression, moment)
+        asking = Call(matcher.method, call.args, call.keywords, is_awaited=matcher.awaits_method)
+        return self.expression(asking, source).replace(").__call__(", ")(")
 
     def _call_of(
         self,

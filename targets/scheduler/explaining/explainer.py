@@ -48,6 +48,8 @@ def assess(failed: FailedCase) -> Assessment | None:
     # A misread field shows at punctual and at late ticks alike, as does any bug without a policy.
     lacks_policy = violation.rule == rules.LATE_TICKS.name and not parts.features.missed
     if isinstance(failed.facts, Culprit) or lacks_policy or not violation.rule:
+        if parts.matches is not None:
+            return Assessment(rule=rules.MATCHES)
         return Assessment(rule=rules.RUNS if parts.next_time is None else rules.NEXT_TIME)
     return Assessment()
 
@@ -76,6 +78,8 @@ def explain(failed: FailedCase) -> Explanation | None:
             story, error = reduced(parts, story, error)
         else:
             probe, story, error = reduced_probe(probe, parts, story, error)
+            if parts.matches is not None:  # the answers at the other chosen times were right
+                story = story[-1:]
             is_valid = isinstance(error, Violation) or expressions.is_portable(
                 probe, parts.features
             )
@@ -84,7 +88,7 @@ def explain(failed: FailedCase) -> Explanation | None:
         needs = tuple(dict.fromkeys(_needs(story)))
         if isinstance(failed.facts, Culprit):
             needs = (failed.facts.words,)
-    elif parts.next_time is not None:
+    elif parts.scheduler is None:
         story = story[-1:]
     expected, script = writing.written(parts, story, error)
     timed = [step for step in story if step.name != "wait"]
@@ -102,7 +106,7 @@ def _needs(story: Sequence[Action]) -> Iterator[str]:
     yield from filter(None, map(_phrase_of, story))
     if len(jobs_of(story)) > 1:
         yield "a second job"
-    if sum(step.name in ("run_due", "next_time") for step in story) > 1:
+    if sum(step.name == "run_due" or step.is_question for step in story) > 1:
         yield "an earlier call"
     jobs = [step for step in story if step.expression and step.is_valid]
     if any(step.zone != "UTC" for step in jobs):
@@ -114,6 +118,8 @@ def _needs(story: Sequence[Action]) -> Iterator[str]:
     for step in story:
         if step.name in ("create", "next_time") and step.is_valid and step.at_s != PLAIN_START_S:
             yield "a start at a due time" if step.at_s == DUE_START_S else "a particular date"
+        elif step.name == "matches" and step.at_s % 60 and step.at_s != PLAIN_START_S:
+            yield "a time with seconds"
         elif step.anchor != "now" and step.seconds % 60 == 0:
             yield "a call exactly at a due time"
 

@@ -44,7 +44,8 @@ class Outcome:
 def sample_of(parts: OwnParts) -> list[Action]:
     """Return a story that shows the type of an answer, or how no run and a run are reported."""
     if parts.shape is None:
-        return [Action("next_time", SAMPLE_S, expression=SAMPLE)]
+        (question,) = parts.names
+        return [Action(question, SAMPLE_S, expression=SAMPLE)]
     kind = next(operation for operation in ADDING if operation in parts.names)
     name = "run_due" if "run_due" in parts.names else "look"
     delays_s = (0, *TABLE[kind].ticks_s[: _MOST_LOOKS if parts.has_timers else None])
@@ -56,7 +57,7 @@ def observe(parts: OwnParts, story: Sequence[Action]) -> tuple[list[Outcome], Cl
     """Run a story that has no waits without the model. Return the outcome of each step."""
     outcomes: list[Outcome] = []
     with clock_use.observing(parts.code) as (use, timeline_type):
-        begins = [index for index, step in enumerate(story) if step.name in ("create", "next_time")]
+        begins = [at for at, step in enumerate(story) if step.name == "create" or step.is_question]
         has_failures = any(step.behavior for step in story)
         for begin, end in zip(begins, [*begins[1:], len(story)], strict=True):
             timeline = parts.timeline(story[begin].at_s, timeline_type, has_failures=has_failures)
@@ -69,6 +70,8 @@ def _outcomes(parts: OwnParts, story: Sequence[Action], timeline: Timeline) -> l
     with _watching(parts) as first:
         if parts.next_time is not None:
             parts.next_time(timeline)(story[0].expression, story[0].values["now"])
+        elif parts.matches is not None:
+            parts.matches(timeline, story[0].expression, story[0].values["now"])
         elif parts.shape is not None:
             scheduler = OwnScheduler(parts.shape, timeline)
             first.instance = scheduler.instance.value

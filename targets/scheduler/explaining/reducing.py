@@ -16,6 +16,7 @@ from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.reduction import Reduction, replaced, shortest_story
 from fuzzfarm.targets.scheduler.checks import expressions
 from fuzzfarm.targets.scheduler.checks.actions import Action
+from fuzzfarm.targets.scheduler.checks.due.matches import Matches
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.steps import NAMES, Steps
 from fuzzfarm.targets.scheduler.inputs import probes
@@ -84,7 +85,15 @@ def _logged(play: Callable[[StepLog[Action]], None]) -> tuple[Story, Exception |
 
 def _play(parts: Parts, story: Story, log: StepLog[Action]) -> None:
     """Make the steps of a story, except for those that are not valid at their turn."""
-    if parts.scheduler is None:
+    if parts.matches is not None:
+        matches = Matches(parts, log)
+        for step in story:
+            matches.expression, matches.zone = step.expression, step.zone
+            if step.is_valid:
+                matches.check_at(step.at_s)
+            else:
+                matches.check_invalid_at(step.at_s)
+    elif parts.scheduler is None:
         questions = NextTimes(parts, log)
         for step in story:
             questions.expression = step.expression
@@ -179,9 +188,10 @@ def _simpler_times(step: Action) -> Iterator[Action]:
         anchor = NAMES[0] if step.anchor == "now" else step.anchor
         plain = (step._replace(anchor=anchor, seconds=delay_s) for delay_s in _PLAIN_DELAYS_S)
         yield from _before(step, plain)
-    elif step.name in ("create", "next_time"):
+    elif step.name == "create" or step.is_question:
         rounded = (step.at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
-        for at_s in _before(step.at_s, (PLAIN_START_S, DUE_START_S, _AFTER_LEAP_DAY_S, *rounded)):
+        plain_s = (DUE_START_S,) if step.name == "matches" else (PLAIN_START_S, DUE_START_S)
+        for at_s in _before(step.at_s, (*plain_s, _AFTER_LEAP_DAY_S, *rounded)):
             yield step._replace(at_s=at_s)
 
 

@@ -44,7 +44,10 @@ class Probe(NamedTuple):
     zone: str = "UTC"
     start_s: float = PLAIN_START_S
     ticks: tuple[tuple[str, int], ...] = (ON_TIME,)
-    """The time of each tick, as `Steps.wait` takes it. A function gets no ticks."""
+    """The time of each tick, as `Steps.wait` takes it. A function gets no ticks.
+
+    A matcher is asked about the start alone if there are none, and else also about times near it.
+    """
     only: Demand = Demand.ALL
 
     def encode(self) -> bytes:

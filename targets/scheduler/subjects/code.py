@@ -29,7 +29,8 @@ from fuzzfarm.targets.kit.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Behavior, Features, NextTime, Parts, Trait
-from fuzzfarm.targets.scheduler.subjects import code_guesses
+from fuzzfarm.targets.scheduler.subjects import code_guesses, code_matchers
+from fuzzfarm.targets.scheduler.subjects.code_matchers import Matcher
 from fuzzfarm.targets.scheduler.subjects.code_methods import roles_of
 from fuzzfarm.targets.scheduler.subjects.code_samples import (
     FURTHER_SAMPLES,
@@ -47,14 +48,6 @@ from fuzzfarm.targets.toolkit import cpu_time, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 
-SHAPES: Final = (
-    "next_time(expression, after), which returns a time",
-    "a method like Cron(expression).next_time(after), named as MODULE:Cron.next_time",
-    "a class with add(name, expression), remove(name) and run_due(), which returns the names of "
-    "the jobs that run or calls their callbacks; each method may also take `now`",
-    "a class with add(name, expression, callback) and remove(name), whose timers call the jobs",
-    "such a class with add_interval(name, seconds) or add_once(name, due) in place of add",
-)
 _INVALID: Final = ("* * *", "x * * * *", "*/0 * * * *", "61 * * * *")
 """The samples that show whether the code validates an expression at all."""
 _INVALID_CPU_S: Final = 0.3
@@ -72,22 +65,23 @@ class OwnParts(Parts):
     """The parameters of each method in `names`, and those of the constructor as `create`."""
     shape: Shape | None = None
     """The way in which the code is used, if it is a scheduler."""
+    matcher: Matcher | None = None
 
     def raw_answer(self, expression: str, after: datetime.datetime) -> object:
         """Return the result of the user's function in its own form."""
-        bindings = [self.calls["create"], self.calls["next_time"]]
         with self.timeline(after.timestamp()) as timeline:
+            if self.matches is not None:
+                return self.matches(timeline, expression, after)
+            bindings = [self.calls["create"], self.calls["next_time"]]
             return _answer(self.code, bindings, self.form, timeline, expression, after)
 
 
-@adapter("scheduler", SHAPES, imported)
+@adapter("scheduler", load=imported)
 def adapt(sampler: Sampler) -> Parts:
     """Return the user's code as a subject."""
     features = sampler.code.features(Features)
-    is_scheduler = inspect.isclass(sampler.code.function)
-    shapes = _schedulers if is_scheduler else _functions
     # Only the first counts, because samples may pass with a form that the hints no longer name.
-    parts = sampler.choose(itertools.islice(shapes(sampler, features), 1))
+    parts = sampler.choose(itertools.islice(_shapes(sampler, features), 1))
     shown_operations = set(parts.names)
     if isinstance(parts, OwnParts) and parts.shape is not None:
         shown_operations.difference_update(parts.shape.unproven)
@@ -98,6 +92,23 @@ def adapt(sampler: Sampler) -> Parts:
     return dataclasses.replace(parts, rejections=_rejections(sampler, parts))
 
 
+def _shapes(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
+    """Yield the shapes that fit. If none does, raise the most telling objection."""
+    code = sampler.code
+    kinds = [_schedulers if inspect.isclass(code.function) else _functions, _matchers]
+    if code.contract.shape.startswith(code_matchers.SHAPE):
+        kinds.reverse()
+    objection: Exception | None = None
+    for kind in kinds:
+        try:
+            yield from kind(sampler, features)
+        except (MisfitError, FarmError) as error:
+            if not isinstance(objection, FarmError):  # a question has more evidence
+                objection = error
+    if objection is not None:
+        raise objection
+
+
 def with_zones(parts: OwnParts) -> OwnParts | None:
     """Return the subject as if it declared `zones`, or None if it cannot take a zone."""
     zoned = parts if parts.features.zones else _zoned(parts.code, parts.features)
@@ -106,9 +117,8 @@ def with_zones(parts: OwnParts) -> OwnParts | None:
 
 @functools.cache
 def _zoned(code: Code, features: Features) -> OwnParts | None:
-    shapes = _schedulers if inspect.isclass(code.function) else _functions
     with contextlib.suppress(MisfitError, FarmError), recorded.recording():
-        for _, parts in shapes(Sampler(code), dataclasses.replace(features, zones=True)):
+        for _, parts in _shapes(Sampler(code), dataclasses.replace(features, zones=True)):
             assert isinstance(parts, OwnParts)
             return parts
     return None
@@ -132,7 +142,7 @@ def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] |
 
     Return None for code that validates nothing, and so trusts its callers.
     """
-    if parts.next_time is None and "add" not in parts.names:
+    if parts.scheduler is not None and "add" not in parts.names:
         return None
     errors: list[BaseException] = []
 
@@ -141,6 +151,8 @@ def _rejections(sampler: Sampler, parts: Parts) -> tuple[type[Exception], ...] |
             with recorded.recording(), parts.timeline(SAMPLE_S) as timeline:
                 if parts.next_time is not None:
                     parts.next_time(timeline)(expression.decode(), moment_of(SAMPLE_S))
+                elif parts.matches is not None:
+                    parts.matches(timeline, expression.decode(), moment_of(SAMPLE_S))
                 elif parts.scheduler is not None:
                     parts.scheduler(timeline).make(sample_job("add", expression.decode()))
         except RejectionError as rejection:
@@ -205,7 +217,7 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
     # A wrong time is for the check to report, because a bug must not look like a wrong shape.
     yield from sorted(wrong.items(), key=lambda item: item[0] != code.contract.shape)
     if questions:
-        raise questions[0].as_error(code)
+        raise questions[0].as_error()
 
 
 def _doubt_about(code: Code, ask: Callable[..., object], shape: str) -> Question | None:
@@ -230,10 +242,10 @@ def _doubt_about(code: Code, ask: Callable[..., object], shape: str) -> Question
         variable = "cron" if code.is_method else ""
         sessions.append(sample_sessions.written(life_cycle.LifeCycle(code), variable, [*made]))
     return Question(
-        "is it meant to take a cron expression of five fields, and to return its next time?",
-        sessions[0],
+        "is it meant to return the next time of a cron expression?",
+        sessions[0][1:],  # the import would make the error longer than that of any misfit
         f'shape = "{shape}"',
-        "write an adapter with `fuzz new scheduler`",
+        f"write an adapter with `{code.adapter_command('scheduler')}`",
     )
 
 
@@ -292,6 +304,23 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
         return datetime.datetime.fromtimestamp(answer, after.tzinfo)
     except (ValueError, OverflowError, OSError):
         return None
+
+
+def _matchers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
+    for matcher in code_matchers.fitting(sampler, features):
+        parts = OwnParts(
+            features,
+            matches=matcher.is_due,
+            ignores_seconds=matcher.ignores_seconds,
+            names={"matches": sampler.code.name.qualname},
+            is_asynchronous=matcher.is_asynchronous,
+            known_matches={},
+            code=sampler.code,
+            form=matcher.form,
+            calls={"create": matcher.first, "matches": matcher.second},
+            matcher=matcher,
+        )
+        yield matcher.name, parts
 
 
 def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:

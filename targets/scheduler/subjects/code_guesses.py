@@ -71,8 +71,8 @@ class _Guesses:
             f"is {name}() meant to take a cron expression of five fields?",
             self._session(stories[0]),
             f'methods.add = "{name}"',
-            'set methods.add = "", or write an adapter with `fuzz new scheduler`',
-        ).as_error(self._code)
+            f'set methods.add = "", or run `{self._code.adapter_command("scheduler")}`',
+        ).as_error()
 
     def _confirm_removal(self) -> None:
         """Raise FarmError if a job goes on running after a method such as `cancel`."""
@@ -87,7 +87,7 @@ class _Guesses:
                 self._session(story),
                 f'methods.remove = "{name}"',
                 "name the right method there",
-            ).as_error(self._code)
+            ).as_error()
 
     def _confirm_adding(self, operation: str) -> None:
         shape = self._shape

@@ -17,10 +17,10 @@ from fuzzfarm.targets.scheduler.interface import ADDING, Features
 from fuzzfarm.targets.scheduler.subjects.code_times import Form, Span
 from fuzzfarm.targets.support import signatures
 
-_ANY_JOB: Final = ("add", "add_job", "schedule", "register", "add_task")
+ANY_JOB: Final = ("add", "add_job", "schedule", "register", "add_task")
 """The names that leave open which kind of job a method adds."""
 _CALLBACK: Final = r"callback|func|function|fn|action|handler|target"
-_PARAMETERS: Final = (
+ROLES: Final = (
     Role("name", r"(job_?|task_?)?(name|id|key)"),
     Role("expression", r"(cron_?)?(expr|expression|spec|pattern|schedule|string)|cron|crontab"),
     Role("interval", r"(interval|period|every)(_\w+)?|seconds|secs|minutes"),
@@ -59,7 +59,7 @@ def roles_of(
     function: Any, order: Sequence[str], named: Sequence[str], *, skip: int = 0
 ) -> Binding:
     """Match a function's parameters. `skip` is 1 for a method that is taken from its class."""
-    roles = [role for role in _PARAMETERS if role.name in (*order, *named)]
+    roles = [role for role in ROLES if role.name in (*order, *named)]
     return binding.match(function, roles, order, skip)
 
 
@@ -112,8 +112,8 @@ def constructor_of(code: Code, methods: Mapping[str, Method]) -> Binding:
 def _usual_names(row: SchedulerRow) -> tuple[str, ...]:
     """Return the names to try in order. A name for any job most likely adds a cron job."""
     if row.timing == "expression":
-        return (*_ANY_JOB, *row.names)
-    return (*row.names, *_ANY_JOB) if row.timing else row.names
+        return (*ANY_JOB, *row.names)
+    return (*row.names, *ANY_JOB) if row.timing else row.names
 
 
 def _candidates(code: Code, row: SchedulerRow, features: Features) -> Iterator[Method]:
@@ -129,7 +129,7 @@ def _candidates(code: Code, row: SchedulerRow, features: Features) -> Iterator[M
         if not callable(function):
             continue
         if row.timing:
-            is_specific = bool(declared) or name not in _ANY_JOB
+            is_specific = bool(declared) or name not in ANY_JOB
             method = _adding(name, function, row.timing, features, is_specific=is_specific)
         else:
             method = _changing(name, function, row)
@@ -154,7 +154,7 @@ def _adding(
         return None
     if is_specific:
         return Method(name, roles)
-    meanings = {role.name for role in _PARAMETERS if role.fits(parameter)}
+    meanings = {role.name for role in ROLES if role.fits(parameter)}
     meanings &= {row.timing for row in TABLE.values()}
     is_required = parameter.default is parameter.empty
     means_other_timing = bool(meanings) and timing not in meanings
@@ -172,13 +172,13 @@ def _adding_roles(function: Any, timing: str, features: Features) -> Binding:
     keeps_default = {"callback": features.persistent, "zone": not features.zones}
     roles = [
         role._replace(keeps_default=keeps_default.get(role.name, False))
-        for role in _PARAMETERS
+        for role in ROLES
         if role.name in wanted
     ]
     found = binding.match(function, [*roles, _ONLY_NOW], ("name", timing), 1)
     expression = found.parameter("expression")
     if expression is not None and expression.default is not None:
-        now = next(role for role in _PARAMETERS if role.name == "now")
+        now = next(role for role in ROLES if role.name == "now")
         wide = binding.match(function, [*roles, now], ("name", timing, "now"), 1)
         if wide.takes(timing):
             found = wide

@@ -14,6 +14,7 @@ from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import expressions
 from fuzzfarm.targets.scheduler.checks.actions import Action
+from fuzzfarm.targets.scheduler.checks.due.matches import chosen_times
 from fuzzfarm.targets.scheduler.explaining.calls import StepWriter
 from fuzzfarm.targets.scheduler.explaining.clocks import VariableClock
 from fuzzfarm.targets.scheduler.inputs import examples, probes
@@ -25,8 +26,11 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.scripts import ALIAS
 
 _CHECK: Final = "expressions"
+_FIXED_QUESTIONS: Final = 2
+"""The chosen times of a fixed input: a due one, and the next minute. More would use up the time."""
 _UNUSUAL: Final = re.compile(r"[^\d ,*/-]")
 _unanswered: Final[dict[str, Probe | None]] = {}
 """The first input with each kind of syntax, or None once the code has answered one."""
@@ -35,7 +39,22 @@ _unanswered: Final[dict[str, Probe | None]] = {}
 def _examples(parts: OwnParts) -> Iterator[bytes]:
     """Yield the fixed inputs. Those of a function are the shortest, and so are shown first."""
     for probe in examples.fixed():
-        yield (probe if parts.scheduler else probe._replace(ticks=())).encode()
+        if parts.matches is not None:
+            yield from map(Probe.encode, _questions(parts, probe)[:_FIXED_QUESTIONS])
+        else:
+            yield (probe if parts.scheduler else probe._replace(ticks=())).encode()
+
+
+def _questions(parts: OwnParts, probe: Probe) -> list[Probe]:
+    """Return an input of a matcher for each chosen time, so that no answer hides another."""
+    times_s = chosen_times(probe.expression, probe.zone, probe.start_s, parts.features)
+    return [probe._replace(start_s=at_s, ticks=()) for at_s in times_s]
+
+
+def _aimed(parts: OwnParts, data: bytes, rng: random.Random) -> bytes:
+    """Return an input. That of a matcher moves to a due time or to a near miss."""
+    probe = None if parts.matches is None else decode(data)
+    return data if probe is None else rng.choice(_questions(parts, probe)).encode()
 
 
 def _draw(parts: OwnParts, rng: random.Random) -> bytes:
@@ -43,9 +62,9 @@ def _draw(parts: OwnParts, rng: random.Random) -> bytes:
     probe = decode(data)
     # Code that validates nothing may search for years if it does not know a term.
     if probe is None or parts.rejections is not None or rng.random() < 0.5:
-        return data
+        return _aimed(parts, data, rng)
     plain = expressions.shared_syntax(probe.expression, parts.features)
-    return probe._replace(expression=plain).encode()
+    return _aimed(parts, probe._replace(expression=plain).encode(), rng)
 
 
 def _opened(parts: OwnParts, data: bytes) -> tuple[Probe | None, OwnParts]:
@@ -63,7 +82,7 @@ def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
     Code that does not know a term may search for years, which would use up the comparison.
     """
     probe, parts = _opened(parts, data)
-    if probe is None:
+    if probe is None or (parts.matcher and not parts.matcher.can_take(probe.expression)):
         return []
     syntax = _unusual_syntax(probe)
     if any(_unanswered.get(kind) not in (None, probe) for kind in syntax):
@@ -72,7 +91,7 @@ def _send(parts: OwnParts, data: bytes) -> Sequence[Step]:
     steps = _steps(probe, parts)
     if parts.scheduler or parts.rejections is not None or steps[-1].value is not None:
         _unanswered.update(dict.fromkeys(syntax))
-    return steps
+    return [step._replace(line=step.line.replace(ALIAS, "")) for step in steps]
 
 
 def _unusual_syntax(probe: Probe) -> set[str]:
@@ -90,7 +109,8 @@ def _steps(probe: Probe, parts: OwnParts) -> list[Step]:
     if not any(call.takes("now") for call in parts.calls.values()):
         steps.append(_clock_step(probe.start_s))
     if parts.scheduler is None:
-        question = Action("next_time", probe.start_s, expression=probe.expression, zone=probe.zone)
+        (name,) = parts.names
+        question = Action(name, probe.start_s, expression=probe.expression, zone=probe.zone)
         with _last_step(steps, writer.call(question)) as results:
             answer = parts.raw_answer(probe.expression, after)
             is_time = isinstance(answer, datetime.datetime | datetime.timedelta)
@@ -165,10 +185,11 @@ def _claims(parts: OwnParts, data: bytes) -> Iterator[Claim]:
         declarations += ("validates = true",)
     demands = [Demand.MATCHES, Demand.SURVIVES]
     histories = [probe.ticks[:count] for count in range(1, len(probe.ticks) + 1)]
-    if parts.scheduler is None:
+    if parts.next_time is not None:
         demands.insert(1, Demand.ADVANCES)
         if probe.zone != "UTC":
             demands.insert(1, Demand.KEEPS_ZONE)
+    if parts.scheduler is None:
         histories = []
     for ticks in histories or [()]:
         for demand in demands:
@@ -197,7 +218,7 @@ def _is_well_formed(data: bytes) -> bool:
 COMPARISON: Final = Comparison(
     examples=_examples,
     draw=_draw,
-    mutate=lambda _parts, data, words, rng: examples.mutated(data, words, rng),
+    mutate=lambda parts, data, words, rng: _aimed(parts, examples.mutated(data, words, rng), rng),
     of_stored=lambda _parts, data: data if decode(data) else None,
     send=_send,
     claims=_claims,

@@ -134,10 +134,10 @@ def test_the_clock_is_real_after_a_failure():
 
 @pytest.mark.parametrize(
     ("code", "attempt"),
-    [(samples.describes, "returns 'at * * * * *'"), (samples.Cron, "no suitable method add")],
+    [(samples.describes, "returned 'at * * * * *'"), (samples.Cron, "no suitable method add")],
 )
-def test_a_wrong_shape_gets_the_expected_ones(code, attempt):
-    with pytest.raises(FarmError, match=r"takes next_time\(expression, after\).*run_due") as raised:
+def test_a_wrong_shape_gets_the_call_and_the_next_step(code, attempt):
+    with pytest.raises(FarmError, match=r"fuzz new scheduler --for \S+samples:") as raised:
         own_code.jobs("scheduler", code)
     assert attempt in str(raised.value)
 

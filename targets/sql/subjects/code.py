@@ -18,9 +18,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
 
-SHAPES: Final = (
-    "normalize(str), which returns the statement without its literals, alone or in a record",
-)
 _CALL: Final = "normalize(str)"
 STRING_SHAPE: Final = f"{_CALL} -> str"
 SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
@@ -45,7 +42,7 @@ def adapt(settings: Mapping[str, Any]) -> OwnNormalizer:
     return dataclasses.replace(_sampled(settings), min_rate=settings.get("min_rate", 0))
 
 
-@adapter("sql", SHAPES)
+@adapter("sql")
 def _sampled(sampler: Sampler) -> OwnNormalizer:
     code = sampler.code
     results = [sampler.sample(text, shape=_CALL) for text in SAMPLES]

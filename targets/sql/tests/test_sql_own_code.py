@@ -177,7 +177,7 @@ def opaque(_sql):
 
 @pytest.mark.integration
 def test_the_message_about_a_shape_is_the_same_in_every_worker():
-    with pytest.raises(FarmError, match="returns <object object>"):
+    with pytest.raises(FarmError, match="returned <object object>"):
         jobs("sql", opaque)
 
 
@@ -195,8 +195,10 @@ def tokens(sql):
 
 
 @pytest.mark.integration
-def test_a_wrong_shape_is_shown_with_the_expected_one():
-    with pytest.raises(FarmError, match=r"tokens\('SELECT.* returns \['SELECT'.*normalize\(str\)"):
+def test_a_wrong_shape_gets_the_call_and_the_next_step():
+    with pytest.raises(
+        FarmError, match=r"tokens\('SELECT.*\n  it returned \['SELECT'.*\n.*new sql"
+    ):
         jobs("sql", tokens)
 
 
@@ -208,7 +210,7 @@ def endless(sql):
 @pytest.mark.integration
 def test_a_hang_on_a_sample_is_named(monkeypatch):
     monkeypatch.setattr(sampling, "SAMPLE_CPU_S", 0.05)
-    with pytest.raises(FarmError, match=r"endless hangs on a small sample, at test_sql_own_code"):
+    with pytest.raises(FarmError, match=r"endless\('SELECT.*\n  it hangs at test_sql_own_code"):
         jobs("sql", endless)
 
 

@@ -24,10 +24,6 @@ from fuzzfarm.targets.wasm.subjects import runtime
 from fuzzfarm.targets.wasm.subjects.code_results import MOST_PARTS, content_of
 from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
-SHAPES: Final = (
-    "load(bytes) or load(stream), which raises an error or returns a false value to reject",
-    f"{runtime.SHAPE}, which does so if the module fails",
-)
 STREAM_SHAPE: Final = "load(stream)"
 SAMPLES: Final = (
     HEADER + b"\1\4\1\x60\0\0\3\2\1\0\7\x0b\1\7handler\0\0\x0a\4\1\2\0\x0b",
@@ -166,7 +162,7 @@ def _is_policy(result: object) -> bool:
     return isinstance(result, RejectionError) and not isinstance(result.error, TypeError)
 
 
-@adapter("wasm", SHAPES)
+@adapter("wasm")
 def adapt(sampler: Sampler) -> OwnLoader | OwnRuntime:
     """Return the user's loader or runtime as a subject."""
     if runtime.is_runtime(sampler.code):

@@ -111,6 +111,6 @@ def by_name(folder, name):
     return folder, name
 
 
-def test_a_wrong_shape_is_shown_with_the_expected_one():
-    with pytest.raises(FarmError, match=r"raises TypeError.*load\(bytes\)"):
+def test_a_wrong_shape_gets_the_call_and_the_next_step():
+    with pytest.raises(FarmError, match=r"it raised TypeError.*\n.*fuzz new wasm --for"):
         jobs("wasm", by_name)

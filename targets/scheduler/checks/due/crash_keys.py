@@ -141,6 +141,9 @@ def _is_due(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
 
 def _ask_new_instance(parts: Parts, expression: str, moment: datetime.datetime) -> bool:
     at_s = moment.timestamp()
+    if parts.matches is not None:
+        with parts.timeline(at_s) as timeline:
+            return parts.matches(timeline, expression, moment)
     with parts.timeline(at_s - 30) as timeline:
         if parts.next_time is not None:
             return parts.next_time(timeline)(expression, moment_of(at_s - 30)) == moment

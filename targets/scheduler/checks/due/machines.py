@@ -5,6 +5,7 @@ from __future__ import annotations
 from hypothesis.stateful import RuleBasedStateMachine
 
 from fuzzfarm.targets.scheduler.checks.due.former_runs import FormerRuns, Pauses, Restarts
+from fuzzfarm.targets.scheduler.checks.due.matches import Matches
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes, ValidNextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import Runs
 from fuzzfarm.targets.scheduler.interface import Cron, Parts
@@ -14,6 +15,8 @@ def machine(subject: Cron | Parts) -> type[RuleBasedStateMachine]:
     """Return the state machine class for the subject."""
     parts = subject if isinstance(subject, Parts) else subject.parts
     assert parts is not None, "the check applies only to subjects with these parts"
+    if parts.matches is not None:
+        return type("Matches", (Matches,), {"parts": parts})
     if parts.scheduler is None:
         former = type("NextTimes", (ValidNextTimes,), {"parts": parts, "has_frozen_rules": True})
         return type("NextTimes", (NextTimes,), {"parts": parts, "former": former})
