@@ -58,6 +58,8 @@ class Demonstration:
     """The line that passing inputs execute least."""
     changed: SourceLine | None = None
     """The most suspicious line of the gate's change that the calls execute."""
+    adapter: str = ""
+    """The module of an adapter that is as likely the cause as the application behind it."""
     test: RegressionTest | None = None
     own_error: tuple[str, ...] = ()
     """The name and the details of a bug in fuzzfarm that has cut the demonstration short."""
@@ -150,6 +152,7 @@ class Demonstration:
             line=_line(record["line"]) if record["line"] else None,
             suspect=_line(record["suspect"]) if record["suspect"] else None,
             changed=_line(record["changed"]) if record["changed"] else None,
+            adapter=str(record.get("adapter", "")),
             test=_test(record["test"]) if record["test"] else None,
             own_error=tuple(map(str, record.get("own_error", ()))),
         )

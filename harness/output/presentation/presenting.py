@@ -127,6 +127,8 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
         earlier.append(counted(len(before), "other test case"))
     else:
         earlier += [literal(data, failing.target) for data in before[-MOST_EARLIER:]]
+    if demonstration and demonstration.adapter:
+        remarks.append(f"the adapter {shown(demonstration.adapter)} may be the cause")
     if failure.evidence:
         history = dataclasses.replace(failure.evidence, schedule=()).brief()
     return Finding(

@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.check_errors import CheckError, own_error
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.workers.convincing_examples import assessed, in_words
-from fuzzfarm.harness.workers.demonstrating import running, sources
+from fuzzfarm.harness.workers.demonstrating import adapters, running, sources
 from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
@@ -69,6 +69,7 @@ def _stages(
         if found.session and loaded.subject.of_target:
             set_up = map(Step, FunctionSettings.of_subject(loaded.subject).session_set_up)
             found = dataclasses.replace(found, session=(*set_up, *found.session))
+        found = adapters.with_fair_lines(found, failed.error, loaded.subject)
     yield found
     if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):
         return  # the line of a race is observed, and needs no guess
@@ -79,6 +80,7 @@ def _stages(
         with _optional(errors):
             suspect, changed = suspects(loaded, spec, failed, executed)
             found = dataclasses.replace(found, suspect=suspect, changed=changed)
+            found = adapters.with_fair_lines(found, failed.error, loaded.subject)
         yield found
 
 
