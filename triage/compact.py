@@ -43,12 +43,15 @@ def record(crash: Crash, group: Group, state: str, home: pathlib.Path | None) ->
 
 def _description(crash: Crash, group: Group) -> dict[str, str | list[str]]:
     finding, *further = presenting.all_examples(crash)
+    demonstration = crash.example.failure.demonstration
+    adapter = demonstration.adapter if demonstration else ""
     general = {
         "title": finding.title,
         "doubt": crash.doubt,
         "evidence": crash.grounds.evidence,
         "where": layout.where(finding),
-        "suspect": _suspect(finding, group),
+        "suspect": _suspect(finding, None if adapter else group),
+        "adapter": adapter,
     }
     cases = failing_cases(crash)
     if not cases:
@@ -71,14 +74,14 @@ def _description(crash: Crash, group: Group) -> dict[str, str | list[str]]:
     }
 
 
-def _suspect(finding: Finding, group: Group) -> str:
+def _suspect(finding: Finding, group: Group | None) -> str:
     """Return the line of the code under test that a finding points to, or else ""."""
     if locations := layout.source_locations(finding):
         return layout.where(dataclasses.replace(finding, location=locations[-1]))
     if listed := [line.strip() for line in finding.suspects if line.startswith(" ")]:
         return listed[0]
     # For an exception, the group would only repeat the line of the check.
-    return most_suspicious(group) if finding.kind == "oracle" else ""
+    return most_suspicious(group) if group and finding.kind == "oracle" else ""
 
 
 def _cut(value: str | Sequence[str], characters: int, items: int) -> str | list[str]:

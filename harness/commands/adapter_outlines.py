@@ -1,4 +1,4 @@
-"""Writes the outline of a Python adapter for a built-in target: `fuzz new TARGET [--for CODE]`."""
+"""Writes the outline of a Python adapter for a target or a kit: `fuzz new TARGET [--for CODE]`."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import textwrap
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.frontends.pyfunction import names, naming
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
@@ -18,6 +19,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.source.scopes import Function
+from fuzzfarm.targets.toolkit.references import load
 
 _MOST_METHODS: Final = 30
 _WIDTH: Final = 100
@@ -26,21 +28,29 @@ _FIRST_GAP: Final = re.compile(r"(?ms)^(def|class) .*?^( +)(?=raise NotImplement
 """A definition up to the first statement that the user has to replace."""
 
 
-def write(target: str, package: pathlib.Path, code: str | None) -> tuple[pathlib.Path, list[str]]:
+def write(target: Found, package: pathlib.Path, code: str | None) -> tuple[pathlib.Path, list[str]]:
     """Write the outline, and return its file with what it defines. `code` is `MODULE:NAME`.
 
     Raise FarmError if the file already exists, or if there is no such code.
     """
-    file = package / f"{target}_adapter.py"
+    file = package / f"{target.name}_adapter.py"
     if file.exists():
         raise FarmError(f"{file} already exists: edit it, or remove it")
-    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates" / "adapters"
-    text = (templates / f"{target}.py.txt").read_text(encoding="utf-8")
+    text = _outline(target)
     if code is not None:
         text = _for_code(text, _importable(code))
     package.mkdir(parents=True, exist_ok=True)
     file.write_text(text, encoding="utf-8")
     return file, re.findall(r"(?m)^(?:def|class) (\w+)", text)
+
+
+def _outline(target: Found) -> str:
+    if target.is_kit:
+        kit = load(f"{target.module}:TARGET")
+        summary = f"Adapts code for the kit {target.name}. The packages that it imports are fuzzed."
+        return f'"""{summary}"""\n\n# import mylib\n\n\n{kit.outline()}\n'
+    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates" / "adapters"
+    return (templates / f"{target.name}.py.txt").read_text(encoding="utf-8")
 
 
 def _importable(code: str) -> Name:

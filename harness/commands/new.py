@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     "--for",
     "code",
     metavar="MODULE:NAME",
-    help="Import this Python code in the adapter for the built-in target NAME.",
+    help="Import this Python code in the adapter for the target or kit NAME.",
 )
 def command(
     name: str, package: str, language: str | None, operation: str | None, code: str | None
@@ -58,8 +58,8 @@ def command(
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
     Replace the sample code with your own.
 
-    For a built-in target such as resp or kv, it writes the outline of an adapter. With --language,
-    that is a program, which is also added to pyproject.toml.
+    For a kit, or a built-in target such as resp or kv, it writes the outline of an adapter. With
+    --language, that is a program, which is also added to pyproject.toml.
     """
     from fuzzfarm.harness.commands import adapter_outlines, scaffold
     from fuzzfarm.targets.discovery import registry, selection
@@ -76,13 +76,13 @@ def command(
     taken = known.found.get(name)
     is_adapter = taken is not None and any(it.of_target for it in taken.target.subjects.values())
     if not is_adapter and code is not None:
-        raise FarmError(f"--for needs a built-in target such as kv, and {name!r} is none")
+        raise FarmError(f"--for needs a kit, or a built-in target such as kv, and {name!r} is none")
     if not is_adapter:
         scaffold.check_name(name, known)
     file = scaffold.project_file(here)
     module = scaffold.module_of(package, file.parent)
-    if is_adapter:
-        _explain_adapter(name, *adapter_outlines.write(name, file.parent / package, code), file)
+    if taken is not None and is_adapter:
+        _explain_adapter(name, *adapter_outlines.write(taken, file.parent / package, code), file)
         return
     folder = scaffold.write(name, file.parent / package, module)
     line = scaffold.register(file, module)

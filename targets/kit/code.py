@@ -12,7 +12,7 @@ import sys
 import tracemalloc
 from collections.abc import Callable, Mapping, Sequence
 from types import BuiltinFunctionType, ModuleType, TracebackType
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
@@ -27,8 +27,6 @@ from fuzzfarm.targets.toolkit.remarks import Rejection
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 T = TypeVar("T")
-BUILT_IN: Final = ("functions", "gossip", "kv", "mysql", "path", "resp", "scheduler", "sql", "wasm")
-"""The targets that have a page with their shapes, and the outline of an adapter."""
 
 
 class VirtualTime(Protocol):
@@ -191,10 +189,9 @@ class Code:
 
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> tuple[str, str]:
         """Return the words for the shapes that the code lacks, and the user's next step."""
-        if target not in BUILT_IN:
-            wanted = " or ".join(shapes) or "the kit's arguments"
-            return f"the kit {target}", f"name a wrapper with the shape {wanted}"
         expected = f"a shape in docs/reference/targets/{target}.md"
+        if shapes:  # a user's kit has no page
+            expected = " or ".join(shapes)
         if self.name.module.endswith(f"{target}_adapter"):  # `fuzz new` would not overwrite it
             return expected, "correct this adapter, as in docs/guides/write-an-adapter.md"
         return expected, f"write an adapter with `{self.adapter_command(target)}`"

@@ -11,7 +11,7 @@ from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.kit.code import BUILT_IN, Code
+from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.toolkit import remarks, resource
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.contracts import Contract
@@ -69,8 +69,8 @@ class ProgramCode(Code):
         """Return the words for the operations that the program owes, and the user's next step."""
         name = self.interface.name
         expected = f"`{name}` in {languages.PAGE}"
-        if target not in BUILT_IN:
-            expected, _ = super().advice_on_shapes(target, shapes)
+        if shapes:
+            expected = f"the kit {target}"
         return expected, f"correct the calls that your program's glue makes for `{name}`"
 
     def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:

@@ -166,7 +166,9 @@ class Sampler:
             broken = _broken("the code no longer answers its sample", detail, cause)
             return self._with_closest_calls(broken)
         attempt = self._closest_attempt()
-        if misfit.closest:
+        if misfit.closest and reason:
+            evidence = misfits.with_call(reason, misfit.closest)
+        elif misfit.closest:
             evidence = misfits.tried(misfit.closest)
         elif attempt and not reason:
             evidence = attempt.as_evidence()

@@ -119,10 +119,10 @@ def test_the_misfit_of_a_users_kit_is_shown_the_shape_of_that_kit():
     with pytest.raises(FarmError) as raised:
         adapt({"module": "shlex", "qualname": "split", "own": ["shlex"]})
     assert str(raised.value).splitlines() == [
-        "the code does not fit the kit headers",
+        "the code does not fit parse(str) -> dict",
         "  tried: split('a=1')",
         "  it returned ['a=1']",
-        "  next: name a wrapper with the shape parse(str) -> dict",
+        "  next: write an adapter with `fuzz new headers --for shlex:split`",
     ]
 
 

@@ -91,12 +91,18 @@ class FunctionKit(Kit):
         vars(stand_in)["__signature__"] = inspect.Signature(parameters)
         return (Interface([self._stub.request()], stand_in, has_maps=not self.is_built_in),)
 
+    def outline(self) -> str:
+        """Return the function."""
+        return self._stub.definition(self._stub.name)
+
     def learn(self, sampler: Sampler) -> Any:
         """Return the code itself, if it fits."""
         try:
             self.require_fit(sampler, sampler.code)
-        except MisfitError as misfit:
-            raise MisfitError(sampler.code.missing_method() or str(misfit)) from None
+        except MisfitError:
+            if advice := sampler.code.missing_method():
+                raise MisfitError(advice) from None
+            raise
         return sampler.code
 
     def play(self, case: Case, subject: KitSubject, data: bytes) -> None:

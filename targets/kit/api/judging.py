@@ -126,13 +126,17 @@ class Call:
 
     def __repr__(self) -> str:
         """Return the call and its outcome on one line."""
+        return self.record().brief()
+
+    def record(self) -> calls.Call:
+        """Return the call in the form that all targets use."""
         time_s = self.time_ms / 1000 if self.time_ms else None
         record = calls.Call(self.operation, values_of(self.arguments), {}, time_s)
         if self.error is None:
-            return record.ended(Ending.RESULT, self.result).brief()
+            return record.ended(Ending.RESULT, self.result)
         if isinstance(self.error, RejectionError):
-            return record.ended(Ending.REJECTION, self.error.error).brief()
-        return record.ended(Ending.EXCEPTION, self.error).brief()
+            return record.ended(Ending.REJECTION, self.error.error)
+        return record.ended(Ending.EXCEPTION, self.error)
 
 
 def values_of(arguments: Sequence[object]) -> tuple[object, ...]:

@@ -11,11 +11,11 @@ import pathlib
 import traceback
 import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, ClassVar, Final, TypeGuard
+from typing import Any, ClassVar, Final
 
 from fuzzfarm.targets.kit import program_code, sampling
 from fuzzfarm.targets.kit.api.inputs import MOST_COMPARED_BYTES, Inputs
-from fuzzfarm.targets.kit.api.judging import Case, Equals
+from fuzzfarm.targets.kit.api.judging import Call, Case, Equals
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.comparing import Comparison, Step
 from fuzzfarm.targets.kit.sampling import Sampler
@@ -106,6 +106,10 @@ class Kit(Declaration, abc.ABC):
         """The operations through which a program can be the code."""
 
     @abc.abstractmethod
+    def outline(self) -> str:
+        """Return the definition with which an adapter begins."""
+
+    @abc.abstractmethod
     def learn(self, sampler: Sampler) -> Any:
         """Return the way to call the code. Raise MisfitError if there is none."""
 
@@ -160,8 +164,8 @@ class Kit(Declaration, abc.ABC):
             shape = self.learn(sampler)
             return KitSubject(self, sampler.code, shape, sampler.code.features(self.features))
 
-        decorate = sampling.adapter(self.name, [self.shape], self.imported)
-        return decorate(learned)(settings)
+        shapes = [] if self.is_built_in else [self.shape]
+        return sampling.adapter(self.name, shapes, self.imported)(learned)(settings)
 
     def imported(self, settings: Mapping[str, Any]) -> Code:
         """Import the code, or start its program."""
@@ -191,15 +195,14 @@ class Kit(Declaration, abc.ABC):
 
         Code that has fitted once always does, because the checks explain its failures better.
         """
-        is_known = bool(sampler.code.contract.shape)
-        reason = "" if is_known else self._misfit(sampler, shape)
-        is_fit = is_known or reason is None
-        sampler.choose([(self.shape, shape)] if is_fit else [], reason or "")
+        if not sampler.code.contract.shape and (misfit := self._misfit(sampler, shape)):
+            raise misfit
+        sampler.choose([(self.shape, shape)])
 
-    def _misfit(self, sampler: Sampler, shape: Any) -> str | None:
-        """Return None if the code fits, and otherwise the wrong answer, if there is one."""
+    def _misfit(self, sampler: Sampler, shape: Any) -> MisfitError | None:
+        """Return None if the code fits, and otherwise the error with a wrong answer, if any."""
         subject = KitSubject(self, sampler.code, shape, self.features())
-        wrong = ""
+        wrong = None
         has_answered = False
         for data in self.inputs.examples(SAMPLES):
             for check in self.checks:
@@ -211,9 +214,9 @@ class Kit(Declaration, abc.ABC):
                 if case.has_right_answer:
                     return None
                 if isinstance(error, Violation) and _is_exact(error.owed) and not wrong:
-                    wrong = f"{error.facts}, but the kit expects {error.owed.words}"
+                    wrong = _wrong_answer(error, sampler.code)
                 has_answered |= any(call.result is not None for call in case.calls)
-        return None if has_answered and not wrong else wrong
+        return wrong or (None if has_answered else MisfitError())
 
     def feature_class(self) -> type:
         """Return the dataclass with a boolean for each feature that a rule needs."""
@@ -238,7 +241,7 @@ class Kit(Declaration, abc.ABC):
         def of_features(_subject: KitSubject) -> Iterator[Trial]:
             inputs = self.inputs.examples(max(EXAMPLES, TRIED_CALLS // self.cost))
             for name in dict.fromkeys(name for rule in self.rules for name in rule.needs):
-                yield Trial(name, True, tuple(self.checks), inputs, cost=self.cost)
+                yield Trial(name, True, tuple(self.checks), inputs)
 
         return Trials(of_features)
 
@@ -273,8 +276,17 @@ class Kit(Declaration, abc.ABC):
         return (claim._replace(data=data) for data in self.inputs.simpler(claim.data))
 
 
-def _is_exact(owed: object) -> TypeGuard[Equals]:
+def _is_exact(owed: object) -> bool:
     return isinstance(owed, Equals) and owed.is_exact
+
+
+def _wrong_answer(violation: Violation, code: Code) -> MisfitError:
+    call = violation.facts
+    assert isinstance(call, Call), "only `owes` states an outcome"
+    assert violation.owed is not None, "the caller has checked that"
+    name = code.methods.get(call.operation, code.name.qualname)
+    record = dataclasses.replace(call.record(), operation=name)
+    return MisfitError(f"the kit expects {violation.owed.words}", [record])
 
 
 def _is_lazy(function: Check) -> bool:

@@ -22,6 +22,7 @@ from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.program.operations import CLOSE, NEW, OPEN, Interface, Operation
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.scripts import block
 
 _RESERVED: Final = (NEW, OPEN, CLOSE)
 """The names that the life cycle of an object has in the settings and in programs."""
@@ -73,6 +74,14 @@ class ObjectKit(Kit):
         closing = Operation(f"{self.variable}.{CLOSE}", {}, "Release the object.")
         operations = [*requests, closing]
         return (Interface(operations, _StandIn, has_clock=self._has_clock, has_maps=True),)
+
+    def outline(self) -> str:
+        """Return the class."""
+        names = ("__init__", *self.methods)
+        methods = (
+            stub.definition(name, "self") for name, stub in zip(names, self._stubs, strict=True)
+        )
+        return block(f"class {self.interface.__name__}:", "\n\n".join(methods))
 
     def imported(self, settings: Mapping[str, Any]) -> Code:
         """Import the code so that it reads the virtual clock."""

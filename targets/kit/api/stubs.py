@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
+import textwrap
 from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.program.operations import Kind, Operation
+from fuzzfarm.targets.toolkit.scripts import block
 
+_DOCSTRING_COLUMNS: Final = 92
 _KINDS: Final = {"str": Kind.TEXT, "bytes": Kind.BYTES, "int": Kind.NUMBER}
 
 
@@ -36,6 +39,15 @@ class Stub:
     def __str__(self) -> str:
         """Return the name with those of the parameters."""
         return f"{self.name}({', '.join(self.parameters)})"
+
+    def definition(self, name: str, *first: str) -> str:
+        """Return the source of a function whose body the user has to write."""
+        typed = (
+            f"{key}: {hint}" if hint in _KINDS else key for key, hint in self.parameters.items()
+        )
+        docstring = textwrap.wrap(f'"""{self.task}"""', _DOCSTRING_COLUMNS) if self.task else []
+        body = [*docstring, 'raise NotImplementedError("call your code here")']
+        return block(f"def {name}({', '.join((*first, *typed))}):", *body)
 
     def request(self, owner: str = "") -> Operation:
         """Return the operation of a program. Raise FarmError if a parameter cannot be sent."""

@@ -19,10 +19,13 @@ def said(done):
     [
         ("header", "the kit header has no code to test"),
         ("header@code_of_kits:text_header", "text_header(b'Accept: a')"),
-        ("header@code_of_kits:dict_header", "but the kit expects (b'accept', b'a')"),
+        ("header@code_of_kits:dict_header", "the kit expects (b'accept', b'a')"),
         ("header@code_of_kits:Log", "name one of its methods"),
         ("header@web:parse_header?strcit", "strcit"),
-        ("limiter@code_of_kits:Inverted", "allow('a', 1) returns False, but the kit expects True"),
+        (
+            "limiter@code_of_kits:Inverted",
+            "allow('a', 1), and it returned False the kit expects True",
+        ),
         ("limiter@code_of_kits:Stack", "Stack(1, 1000)"),
         ("stack@code_of_kits:Stack", "?methods.push=NAME"),
     ],
@@ -32,6 +35,40 @@ def test_code_that_does_not_fit_is_not_accused(tmp_path, selection, message):
     done = farm.fuzz("run", selection, "--executions", "20")
     assert (done.code, farm.crashes) == (2, {})
     assert message in said(done)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("kit", "code", "name", "calls"),
+    [
+        (
+            "header",
+            "dict_header",
+            "parse_header",
+            ["return [(key.lower(), value.strip()) for key, value in CODE(line).items()][0]"],
+        ),
+        (
+            "limiter",
+            "Inverted",
+            "Limiter",
+            ["self.inner = CODE(limit, window_ms)", "return not self.inner.allow(key, units)"],
+        ),
+    ],
+)
+def test_the_next_step_of_a_misfit_leads_to_a_verdict(tmp_path, kit, code, name, calls):
+    farm = samples.project(tmp_path)
+    command = f"new {kit} --for code_of_kits:{code}"
+    assert f"fuzz {command}" in said(farm.fuzz("run", f"{kit}@code_of_kits:{code}"))
+    assert farm.fuzz(*command.split()).code == 0
+    adapter = f"fuzz_targets/{kit}_adapter.py"
+    for call in calls:
+        body = call.replace("CODE", f"code_of_kits.{code}")
+        replace(farm.project / adapter, 'raise NotImplementedError("call your code here")', body)
+
+    done = farm.fuzz("run", f"{kit}@{adapter}:{name}", "--executions", "100")
+
+    assert done.code in (0, 1)
+    assert "executions in" in said(done)
 
 
 @pytest.mark.integration
