@@ -188,7 +188,7 @@ def test_an_outline_imports_the_code_and_shows_its_signatures(farm, target, code
     [
         ("kv --for shop.sessions:Session", "did you mean"),
         ("kv --for shop", "--for 'shop' is not the name of a function"),
-        ("rows --for shop.sessions:Sessions", "--for needs a built-in target"),
+        ("rows --for shop.sessions:Sessions", "--for needs a kit, or a built-in target"),
         ("kv --for shop.sessions:Sessions --language go", "--for names Python code"),
     ],
 )

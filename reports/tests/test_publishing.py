@@ -43,6 +43,7 @@ INDIRECT = {
 """The modules that write a finished document, each with one that has screened its content."""
 UNPUBLISHED = {
     "harness/commands/glue.py",
+    "harness/commands/adapter_outlines.py",
     "harness/commands/scaffold.py",
     "harness/corpora/archive/imported_packs.py",
     "harness/corpora/archive/measuring.py",

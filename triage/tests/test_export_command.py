@@ -158,7 +158,8 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
         (["--format", "json", "--home", "/nowhere/at/all"], "cannot be read"),
     ):
         code, out, err = export(*args)
-        assert (code, out) == (2, "")
+        assert code == 2
+        assert expected in json.loads(out)["error"] if "json" in args else out == ""
         assert expected in err.splitlines()[-1]
     assert export("--format", "yaml")[0] == 2
     assert export()[0] == 2

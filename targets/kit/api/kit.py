@@ -18,7 +18,7 @@ from fuzzfarm.targets.kit.api.inputs import MOST_COMPARED_BYTES, Inputs
 from fuzzfarm.targets.kit.api.judging import Call, Case, Equals
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.comparing import Comparison, Step
-from fuzzfarm.targets.kit.sampling import Sampler
+from fuzzfarm.targets.kit.sampling import MisfitError, Sampler
 from fuzzfarm.targets.kit.trials import Trial, Trials
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.user_code import project_root

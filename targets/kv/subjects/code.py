@@ -175,7 +175,9 @@ def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> 
     methods = method_names.basic_methods(instance.value, declared)
     if missing := [name for name in _REQUIRED if name not in methods]:
         kind = type(instance.value).__name__
-        raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
+        raise MisfitError(
+            f"{kind} has no suitable method {' or '.join(missing)}; `methods` sets other names"
+        )
     candidates = (Calls(shape, timeline, instance) for shape in _shapes(make, instance, methods))
     # Only the first counts, because most stores take any type, and their hints may change.
     first = next((calls for calls in candidates if _works(sampler, calls)), None)

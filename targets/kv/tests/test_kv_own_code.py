@@ -327,7 +327,7 @@ def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
 @pytest.mark.parametrize(
     ("code", "message"),
     [
-        (Counter, r"Counter has no suitable method set or delete\n.*fuzz new kv --for"),
+        (Counter, r"Counter has no suitable method set or delete.*\n.*fuzz new kv --for"),
         (WithRecords, r"; get\('sample'\)\n  it returned \[b'value'\]\n.*fuzz new kv"),
         (Sized, "it needs the argument 'size'"),
         (Fleeting, "declare lifetime = SECONDS"),
