@@ -146,6 +146,7 @@ def case_of(
     if subject.of_target:
         (item,) = select([crash.example.selection.partition("==")[0]], registry)
         subject = item.subject
+        check = item.check
         if item.program is not None:
             raise FarmError(
                 f"{crash.id} is a crash of a program, which has no pytest test: store it as a "

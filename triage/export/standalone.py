@@ -146,7 +146,10 @@ def _with_copied_code(case: ExportCase, closure: Closure) -> str:
         imports += [Import(name, None, name.partition(".")[0]) for name in _MACHINERY]
         code = [_template("embedded.py.txt"), layout.embedded(closure)]
     else:
-        imports += [*plain[0], *_entries(case, closure)]
+        entries = [*_entries(case, closure)]
+        if search:  # a kit is in the project too
+            search += f"\n\n{layout.import_lines(entries)}"
+        imports += [*plain[0], *(() if search else entries)]
         code = [plain[1]] if plain[1] else []
     calls = _calls(case, flat=plain is not None, metered=metered)
     calls = dataclasses.replace(calls, awaits=awaits)
@@ -176,7 +179,8 @@ def _subject_settings(case: ExportCase) -> str:
     contract = Contract.of(settings).before(stored_contracts.of_crash(case.crash))
     settings = {**settings, contracts.SETTING: contract.to_record()}
     settings = contracts.with_declarations(settings, claims.decode(case.crash.data)[1])
-    keys = ("module", "qualname", "own", "allow", "only-allow", "django", contracts.SETTING)
+    keys: tuple[str, ...] = ("module", "qualname", "own", "allow", "only-allow", "django")
+    keys += (contracts.SETTING, contracts.METHOD_NAMES)
     return pprint.pformat({key: settings[key] for key in keys if settings.get(key)}, width=90)
 
 
@@ -190,7 +194,8 @@ def _roots(case: ExportCase) -> tuple[str, ...]:
 
     If the subject's modules are elsewhere in that package, only the target's own module is copied.
     """
-    if case.starts_server:  # the launcher runs one of its own files as a program
+    # The launcher runs one of its own files as a program, and the kit loads modules by their names.
+    if case.starts_server or case.subject.of_target:
         return ()
     module = case.found.module
     top = module.partition(".")[0]
@@ -309,7 +314,7 @@ def _docstring(case: ExportCase, closure: Closure) -> str:
         " ".join(_history(crash)),
         _promise(case, closure),
         *_requirements(case, closure),
-        _server(case),
+        _further_needs(case),
         f"To replay it with fuzzfarm: {crash.replay}",
     ]
     return as_docstring(paragraphs)
@@ -343,8 +348,10 @@ def _programs(case: ExportCase) -> str:
     return f", and on PATH: {', '.join(names)}" if names else ""
 
 
-def _server(case: ExportCase) -> str:
-    """Return the sentences about the server that the test talks to, if there is one."""
+def _further_needs(case: ExportCase) -> str:
+    """Return the sentences about the server that the test talks to, or about fuzzfarm."""
+    if case.subject.of_target:
+        return "It also needs fuzzfarm, because these calls have no short form."
     if case.server:
         return servers.needs(case.server)
     is_address = case.subject.argument == "HOST:PORT"

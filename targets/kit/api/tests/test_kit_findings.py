@@ -1,5 +1,7 @@
 """Each form of code gives a short test that fails now, and passes after the fix."""
 
+import json
+
 import pytest
 
 from fuzzfarm.harness.tests.programs import replace
@@ -65,3 +67,38 @@ def test_a_hang_is_shown_as_its_call(tmp_path):
     done = farm.hunt("run", "header", "--minutes", "3", "--jobs", "1", crashes=1)
     assert "hang in code_of_kits.spins" in done.stdout
     assert ">>> spins(b" in done.stdout
+
+
+RESOLVER = """import os
+
+
+def resolve(root, url):
+    return os.path.normpath(root + url) if "\\0" not in url else None
+"""
+
+
+@pytest.mark.parametrize(
+    ("selection", "file", "bug", "fix"),
+    [
+        ("stack@code_of_kits:Stack?methods.push=add", "code_of_kits.py", *CASES["renamed"][1:3]),
+        ("path:contain@files:resolve", "files.py", '"\\0" not in url', 'url == "/hello.txt"'),
+    ],
+    ids=["stack", "path"],
+)
+def test_calls_without_a_short_form_get_a_test_that_runs_the_check(
+    tmp_path, selection, file, bug, fix
+):
+    farm = samples.project(tmp_path)
+    (farm.project / "files.py").write_text(RESOLVER)
+    assert farm.fuzz("run", selection, "--executions", "100", "--seed", "1").code == 1
+    crash, record = next(iter(farm.crashes.items()))
+    record["example"]["failure"]["demonstration"]["test"] = None  # as for a very long history
+    (farm.home / "crashes" / crash / "crash.json").write_text(json.dumps(record))
+    test = farm.project / "tests/test_long.py"
+    test.parent.mkdir()
+    test.write_text(farm.triage("export", crash, "--format", "pytest").stdout)
+
+    assert "It also needs fuzzfarm" in test.read_text()
+    assert pytest_code(test, test.parent) == 1
+    replace(farm.project / file, bug, fix)
+    assert pytest_code(test, test.parent) == 0
