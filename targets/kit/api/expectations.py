@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import ast
+from collections.abc import Iterable, Iterator, Mapping
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.api.judging import RESULT, Call, Equals
+from fuzzfarm.targets.kit.value_code import class_name
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.outcomes import of_value
 from fuzzfarm.targets.toolkit.owed import Answers, Holds, Owed, Rejects, Returns
+from fuzzfarm.targets.toolkit.values import parts
 
 
 def translated(
@@ -61,3 +64,28 @@ def linked(call: Call, owed: Owed | None) -> list[Call]:
         if isinstance(value, Call):
             found += (*linked(value, None), value)
     return [*dict.fromkeys(found)]
+
+
+def imports_for(values: Iterable[object]) -> list[str] | None:
+    """Return the imports that the literals of some values need, or None if one has no literal."""
+    imports: list[str] = []
+    waiting = [value for value in values if not isinstance(value, Call)]
+    try:
+        for value in waiting:
+            ast.parse(literal(value))
+    except SyntaxError:
+        return None
+    while waiting:
+        value = waiting.pop()
+        if repr(value).startswith(f"{type(value).__name__}("):  # as for a Decimal or a dataclass
+            class_name(type(value), imports)
+        waiting += parts(value)
+    return [*dict.fromkeys(imports)]
+
+
+def values_in(made: Iterable[Call], owed: Owed | None) -> Iterator[object]:
+    """Yield the values that a script has to spell."""
+    for call in made:
+        yield from call.arguments
+    if isinstance(owed, Equals):
+        yield owed.value

@@ -131,7 +131,9 @@ class FunctionKit(Kit):
         if not isinstance(call, Call):
             call = case.calls[-1] if case.calls else None
         writer = self.writer(subject)
-        if call is None:
+        # An `assert` about several calls does not show which of them is wrong.
+        is_unclear = isinstance(error, Violation) and error.owed is None and len(case.calls) > 1
+        if call is None or is_unclear:
             return Explanation(function=writer.spelling.function)
         if isinstance(error, Violation):
             return writer.explanation(call, error.owed)
@@ -181,8 +183,11 @@ class FunctionWriter(CallWriter):
             shown += (f"{name} = {earlier[name]}", name)
             self._variables[other] = name
         source = self._source(call)
-        setting = self.setting(call, owed)
+        imports = expectations.imports_for(expectations.values_in([*self._variables, call], owed))
+        setting = self.setting(call, owed).extended(imports or ())
         ending, owed = self.translated(call, owed, source)
+        if imports is None:
+            return Explanation(function=self.spelling.function, expected=owed.words)
         if earlier:
             ending = earlier | ({"result": ending} if isinstance(ending, str) else {**ending})
         script = writing.script(setting, ending, owed, shown=[*shown, source])

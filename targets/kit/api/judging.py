@@ -168,6 +168,8 @@ class Case:
     check: str
     declared: Collection[str] | None
     """The features that switch rules on, or None if no rule is to be judged."""
+    rules: Collection[Rule] | None = None
+    """The rules that the kit lists, if its check may use no others."""
     calls: list[Call] = dataclasses.field(default_factory=list)
     steps: int = 0
     """The number of steps of a history that have begun."""
@@ -177,7 +179,9 @@ class Case:
     """Whether some result was exactly the value that it owed."""
 
     def judges(self, rule: Rule) -> bool:
-        """Return whether a rule applies."""
+        """Return whether a rule applies. Raise ValueError if nothing could ever switch it on."""
+        if rule.needs and self.rules is not None and rule not in self.rules:
+            raise ValueError(f"the rule {rule.name} is missing from `rules`")
         return self.declared is not None and all(name in self.declared for name in rule.needs)
 
     def call(

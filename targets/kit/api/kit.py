@@ -60,7 +60,8 @@ class KitSubject:
 
     def case(self, check: str, *, judges: bool = True) -> Case:
         """Return the record for a new test case."""
-        return Case(check, self.declared if judges else None)
+        rules = None if self.kit.is_built_in else self.kit.rules
+        return Case(check, self.declared if judges else None, rules)
 
 
 class Kit(Declaration, abc.ABC):
@@ -206,7 +207,7 @@ class Kit(Declaration, abc.ABC):
         has_answered = False
         for data in self.inputs.examples(SAMPLES):
             for check in self.checks:
-                case = Case(check, declared=())
+                case = subject.case(check)
                 play = functools.partial(self.play, case, subject, data)
                 error = sampler.attempt(play, shape=self.shape)
                 if isinstance(error, FarmError):

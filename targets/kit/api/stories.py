@@ -90,7 +90,9 @@ class StoryWriter:
         self._variable = variable
         self._error = error
         facts = getattr(error, "facts", None)
-        count = facts.step if isinstance(facts, Call) else case.steps
+        count = case.steps
+        if isinstance(error, Violation):  # a reduced history ends with the call that matters
+            count = (facts if isinstance(facts, Call) else case.calls[-1]).step
         self._steps = [*steps, Operation(CLOSE)][:count]
         self._calls = {call.step: call for call in case.calls}
         self._spelling = Spelling(subject.code)
@@ -156,12 +158,14 @@ class StoryWriter:
         found = Explanation(
             function=self._spelling.function, expected=owed.words, replay=self.replay
         )
-        if self._sleeps and self._waited_ms > LONGEST_SLEEP_MS:
+        values = expectations.values_in(self._calls.values(), getattr(error, "owed", None))
+        imports = expectations.imports_for(values)
+        if imports is None or (self._sleeps and self._waited_ms > LONGEST_SLEEP_MS):
             return found
         is_open = len(self._steps) > 1 and self._steps[-1].name != CLOSE and can_repeat(error)
         opening = self._statements(self._steps[0]) if len(self._steps) > 1 else []
         story = Story(
-            imports=self._setting.imports,
+            imports=(*self._setting.imports, *imports),
             definitions=self._setting.definitions,
             clock=self._clock,
             variables=["now = 0.0"] if self._has_now else [],

@@ -65,6 +65,31 @@ def check(slug, title):
 
 TARGET = FunctionKit(slug, inputs=Grammar(title), check=check, rules=[STABLE, PLAIN])
 '''
+CENTS = '''\
+"""Rounds amounts. Their literals need an import."""
+
+import decimal
+
+from fuzzfarm import Equals, FunctionKit, Rule
+
+HALF_UP = Rule("half-up", "Half a cent is rounded up.", "the docstring")
+
+
+def cents(amount):
+    """Return the amount with two decimal places."""
+
+
+def check(cents, amount):
+    expected = amount.quantize(decimal.Decimal("0.01"), decimal.ROUND_HALF_UP)
+    cents(amount).owes(HALF_UP, Equals(expected))
+
+
+def amount(draw):
+    return decimal.Decimal(draw.integer(0, 255)) / 1000
+
+
+TARGET = FunctionKit(cents, inputs=amount, check=check, rules=[HALF_UP])
+'''
 STACK = '''\
 """A stack. It has no clock, and one of its methods has a name that could close an object."""
 
@@ -111,6 +136,10 @@ def merge(intervals):
         else:
             merged.append((start, end))
     return merged
+
+
+def cents(amount):
+    return round(amount, 2)
 
 
 def slug(title):
@@ -254,7 +283,7 @@ def dict_header(line):
 def project(folder):
     """Return a farm whose project has the guide's files, the further kits and their code."""
     files = {**OF_GUIDE, "code_of_kits.py": CODE, ".gitignore": "__pycache__\n/target\n"}
-    for name, text in {"merge": MERGE, "slug": SLUG, "stack": STACK}.items():
+    for name, text in {"merge": MERGE, "slug": SLUG, "stack": STACK, "cents": CENTS}.items():
         files[f"fuzz_targets/{name}/__init__.py"] = text
     root = folder / "project"
     for name, text in files.items():

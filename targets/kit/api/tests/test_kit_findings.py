@@ -13,6 +13,12 @@ pytestmark = pytest.mark.integration
 HEADER_FIX = 'name, _, value = line.partition(b":")\n    if re.search(rb"[\\r\\0]", value): return'
 CASES = {
     "lists": ("merge@code_of_kits:merge", "[0], end)", "[0], max(merged[-1][1], end))", "merge([("),
+    "decimals": (
+        "cents@code_of_kits:cents",
+        "round(amount, 2)",
+        "round(amount + type(amount)('0.00001'), 2)",
+        "from decimal import Decimal",
+    ),
     "linked": (
         "slug@code_of_kits:slug",
         'title.lower().replace(" ", "-").replace("--", "-")',
@@ -67,6 +73,16 @@ def test_a_hang_is_shown_as_its_call(tmp_path):
     done = farm.hunt("run", "header", "--minutes", "3", "--jobs", "1", crashes=1)
     assert "hang in code_of_kits.spins" in done.stdout
     assert ">>> spins(b" in done.stdout
+
+
+def test_a_value_without_a_literal_still_gives_a_finding(tmp_path):
+    farm = samples.project(tmp_path)
+    kit = farm.project / "fuzz_targets/stack/__init__.py"
+    replace(kit, "lambda draw: draw.binary(1, 3)", "[*__import__('http').HTTPMethod]")
+    done = farm.fuzz("run", CASES["renamed"][0], "--executions", "100", "--seed", "1")
+    assert done.code == 1
+    assert "the result of pop breaks the rule order" in done.stdout
+    assert "bug in fuzzfarm" not in done.stdout + done.stderr
 
 
 RESOLVER = """import os
