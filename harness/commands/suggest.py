@@ -373,7 +373,7 @@ def _text(record: dict[str, Any], language: str, *, hint: bool) -> str:
         sections.append(["These need an adapter, which each command writes:", *rows])
     if record["suggestions"]:
         sections.append(_function_lines(record["suggestions"], names))
-    elif names and not record["failed"]:
+    elif names and not (record["failed"] or record["subjects"] or record["near_misses"]):
         advice = "You can still name one: fuzz run MODULE:FUNCTION"
         sections.append([f"No function of {names} looks like a safe entry point. {advice}"])
     sections += _omissions(record)

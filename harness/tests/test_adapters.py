@@ -1,6 +1,7 @@
 """Code that does not fit a target gets a short message, and then an adapter as in the guide."""
 
 import ast
+import itertools
 import pathlib
 import shlex
 import textwrap
@@ -141,6 +142,20 @@ def test_the_guide_works_as_it_is_written(farm):
 
 
 @pytest.mark.integration
+def test_a_name_that_fills_a_line_leaves_one_for_the_call_and_its_answer(farm):
+    module = "a_module_with_a_name_as_long_as_those_of_the_largest_real_applications"
+    source = "class Manager:\n    def _get_os_path(self, path, mode, flags): ...\n"
+    (farm.project / f"{module}.py").write_text(source)
+    done = farm.fuzz("run", f"path@{module}:Manager._get_os_path", *SHORT)
+
+    text = (done.stdout + done.stderr).partition("did not run")
+    message = text[0].rpartition("\n")[2] + text[1] + text[2].partition("\nthe preparation")[0]
+    lines = [*itertools.takewhile(lambda line: line[:1] == " ", message.splitlines()[1:])]
+    assert len([*fitting.fitted([message.splitlines()[0], *lines], 100)]) <= 5
+    assert "'flags'" in lines[0]
+
+
+@pytest.mark.integration
 @pytest.mark.core
 def test_a_misfit_gets_five_lines_once_and_its_next_step_works(farm):
     """Each check of `path` tries its sample in a folder of its own."""
@@ -244,6 +259,7 @@ def test_the_mistakes_of_an_adapter_are_not_blamed_on_the_application(farm):
         ("return app.parse(int(text))", True),
         ("return app.parse(shlex.quote(text))", True),
         ("return app.parse('')", True),
+        ("return app.parse(other.convert(text))", True),
         ("return doubled(text)", True),
         ("seen = []; app.parse(text, seen.append)", True),
     ],
@@ -255,4 +271,5 @@ def doubled(text): return app.parse(2 * text)
 def call(text): {statement}
 """
     namespace = {"app": fitting, "shlex": shlex, "forward": apply, "doubled": apply}
+    namespace["other"] = pytest
     assert has_logic(ast.parse(source), "call", namespace) == is_logic

@@ -284,8 +284,9 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
         if subject.of_target and (found := own_error(error)):
             traceback.print_exc()
             raise BrokenCheckError(f"{found.name}: {found.detail}") from error
+        see = "" if subject.of_target else f"; see {subject.adapter}"
         raise FarmError(
-            f"{where} could not be created: {type(error).__name__}: {error}; see {subject.adapter}"
+            f"{where} could not be created: {type(error).__name__}: {error}{see}"
         ) from error
     uncaught_errors.listen()
     return adapter

@@ -101,6 +101,8 @@ def _of_error(
         while isinstance(cause, FarmError) and cause.__cause__:
             cause = cause.__cause__
         reason = f"its import raises {_brief(cause)}"
+        if confinement.blocked_attempt(cause):
+            reason = "its import needs a server or a file that the sandbox blocks"
         return TrialResult(Ending.UNIMPORTABLE, reason, module=missing)
     if confinement.blocks():
         return _BLOCKED

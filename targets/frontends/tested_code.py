@@ -36,7 +36,7 @@ def lines(items: Sequence[Selected], verb: str = "tested") -> list[str]:
     if not kits:
         return []
     inventory = Inventory(project_root())
-    owners = dict.fromkeys(_owner(item, inventory) for item in kits)
+    owners = dict.fromkeys(owner for item in kits for owner in _owners(item, inventory))
     if len(kits) < len(items):
         owners[OWN] = None
     names = sorted(owners, key=lambda owner: (owner != OWN, owner != REFERENCE))
@@ -57,10 +57,10 @@ def is_projects(items: Sequence[Selected]) -> bool:
     """Return whether any job tests code of the project."""
     inventory = Inventory(project_root())
     for item in items:
-        owner = _owner(item, inventory) if _is_kit(item) else OWN
+        owners = _owners(item, inventory) if _is_kit(item) else [OWN]
         # In a clone of fuzzfarm, the references are the project's code.
         is_in_clone = item.found.folder.is_relative_to(inventory.root.resolve())
-        if owner == OWN or (owner == REFERENCE and is_in_clone):
+        if OWN in owners or (REFERENCE in owners and is_in_clone):
             return True
     return False
 
@@ -78,25 +78,25 @@ def _is_in_own_file(item: Selected) -> bool:
     return bool(subject.of_target) and not subject.package and len(subject.instrument) > 1
 
 
-def _owner(item: Selected, inventory: Inventory) -> str:
+def _owners(item: Selected, inventory: Inventory) -> list[str]:
     subject = item.subject
     if subject.argument and not subject.of_target:
-        return OWN  # a server or an application
+        return [OWN]  # a server or an application
     if not subject.of_target and not requirements.is_third_party(subject):
-        return REFERENCE
+        return [REFERENCE]
     tops = {module.partition(".")[0] for module in subject.instrument} - {"fuzzfarm"}
     packages = {package.name.partition(".")[0] for package in inventory.public_packages}
     if tops and tops <= sys.stdlib_module_names:
-        return "the standard library"
+        return ["the standard library"]
     if subject.of_target and not subject.package:
         # The file that the user has named may only be an adapter for someone else's package.
         adapted = [name for name in subject.instrument[1:] if name not in packages]
         if len(adapted) == len(subject.instrument) - 1:
-            return next(filter(None, map(distribution_of, adapted)), OWN)
-        return OWN
+            return [*filter(None, map(distribution_of, adapted))] or [OWN]
+        return [OWN]
     if item.version is None and tops & packages:
-        return OWN
-    return subject.package or spelled(item.subject_name).name
+        return [OWN]
+    return [subject.package or spelled(item.subject_name).name]
 
 
 def _next_steps(targets: Sequence[Found]) -> Iterator[str]:

@@ -29,6 +29,10 @@ def error(code: Code, target: str, shapes: Sequence[str], evidence: Sequence[str
     if command and len(f"next: {next_step}") > WIDTH:  # a long name needs the whole line
         next_step = command[1]
     width = WIDTH if evidence[1:] else _TWO_LINES
+    if len(f"next: {next_step}") > WIDTH:  # it takes two lines, which leaves one
+        *call, answer = evidence
+        evidence = [", and ".join([*(_cut(line, WIDTH // 3) for line in call), answer])]
+        width = WIDTH
     lines = [f"the code does not fit {expected}", *(_cut(line, width) for line in evidence)]
     return FarmError("\n  ".join([*lines, _cut(f"next: {next_step}", _TWO_LINES)]))
 
@@ -65,5 +69,7 @@ def _argument(value: object) -> str:
 
 
 def _cut(text: str, width: int) -> str:
+    """Return a text on one line. Its end stays, where an error names the argument or the count."""
     text = " ".join(without_addresses(text).splitlines())
-    return text if len(text) <= width else f"{text[: width - 1]}…"
+    end = width // 3
+    return text if len(text) <= width else f"{text[: width - end - 1]}…{text[-end:]}"

@@ -18,7 +18,7 @@ def report(kind: type, called: Collection[str]) -> None:
     public = {
         name
         for base in kind.__mro__
-        if base.__module__.partition(".")[0] not in sys.stdlib_module_names
+        if str(base.__module__).partition(".")[0] not in sys.stdlib_module_names
         for name, member in vars(base).items()
         if inspect.isfunction(member) and not name.startswith("_") and member not in functions
     }

@@ -98,6 +98,11 @@ def _computes(function: Function | ast.Lambda, namespace: Mapping[str, object]) 
     parameters -= {"self", "cls"}
     if parameters - {node.id for node in nodes if isinstance(node, ast.Name)}:
         return True
+    calls = (node for node in nodes if isinstance(node, ast.Call))
+    called = (namespace.get(next(_path_of(call.func))) for call in calls)
+    packages = {_package_of(thing) for thing in called if thing is not None}
+    if len(packages - sys.stdlib_module_names - {namespace.get("__name__")}) > 1:
+        return True  # one of them converts a value for the other
     return any(_is_logic(node, parameters, namespace) for node in nodes)
 
 
@@ -131,6 +136,10 @@ def _path_of(node: ast.expr) -> Iterator[str]:
 
 
 def _is_standard(thing: object) -> bool:
-    """Return whether a module, a function or an object belongs to the standard library."""
+    return _package_of(thing) in sys.stdlib_module_names
+
+
+def _package_of(thing: object) -> str:
+    """Return the top-level package of a module, a function or an object."""
     module = getattr(thing, "__module__", None) or getattr(thing, "__name__", "builtins")
-    return str(module).partition(".")[0] in sys.stdlib_module_names
+    return str(module).partition(".")[0]

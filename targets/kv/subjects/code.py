@@ -42,7 +42,7 @@ _OPTIONAL: Final = [name for name in method_names.BASIC if name not in _REQUIRED
 """The operations that are sampled first, because the samples of others need their units."""
 _FURTHER: Final = [row.name for row in STEPS if row.name not in method_names.BASIC]
 _MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
-_CAPACITY: Final = Role("capacity", r"capacity|max_?(?:size|entries|items|keys|len|count)")
+_CAPACITY: Final = Role("capacity", r"capacity|limit|max_?(?:size|entries|items|keys|len|count)")
 _SMALL_ENTRY_BYTES: Final = 64
 _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
@@ -174,10 +174,7 @@ def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> 
     declared = method_names.declared_in(sampler.code.methods, instance.value)
     methods = method_names.basic_methods(instance.value, declared)
     if missing := [name for name in _REQUIRED if name not in methods]:
-        kind = type(instance.value).__name__
-        raise MisfitError(
-            f"{kind} has no suitable method {' or '.join(missing)}; `methods` sets other names"
-        )
+        raise MisfitError(method_names.lack_of(instance.value, missing))
     candidates = (Calls(shape, timeline, instance) for shape in _shapes(make, instance, methods))
     # Only the first counts, because most stores take any type, and their hints may change.
     first = next((calls for calls in candidates if _works(sampler, calls)), None)

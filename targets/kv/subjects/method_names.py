@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit import binding
@@ -52,6 +52,20 @@ def basic_methods(store: object, declared: Mapping[str, str]) -> dict[str, str]:
     return found
 
 
+def lack_of(store: object, missing: Sequence[str]) -> str:
+    """Return why a store has none of some required operations."""
+    kind = type(store).__name__
+    for operation in missing:
+        row = TABLE[operation]
+        for name in row.sure_names:
+            method = inspect.getattr_static(store, name, None)
+            if not inspect.isfunction(method):
+                continue
+            if unknown := binding.match(method, (), leading=len(row.leading) + 1).unknown:
+                return f"{kind}.{name} needs the argument {unknown[0]!r}, which must have a default"
+    return f"{kind} has no suitable method {' or '.join(missing)}; `methods` sets other names"
+
+
 def is_sure(store: object, operation: str, name: str) -> bool:
     """Return whether a name rarely has another meaning than this operation."""
     if isinstance(store, Store) and name == "add":
@@ -76,11 +90,14 @@ def is_fixed(store: object, name: str, setter: str) -> bool:
 
 
 def own_names(store: object) -> set[str]:
-    """Return the attributes of a store's classes, except those of the standard library."""
+    """Return the attributes of a store's classes, except those of the standard library.
+
+    In the class of a proxy, `__module__` may be a property.
+    """
     return {
         name
         for base in type(store).__mro__
-        if base.__module__.partition(".")[0] not in sys.stdlib_module_names
+        if str(base.__module__).partition(".")[0] not in sys.stdlib_module_names
         for name in vars(base)
     }
 

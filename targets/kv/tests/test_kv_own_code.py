@@ -13,6 +13,7 @@ import pytest
 from fuzzfarm.targets.kv.checks.machine.in_process_judging import LOSES
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.subjects import python_client
+from fuzzfarm.targets.kv.subjects.code import with_limit
 from fuzzfarm.targets.kv.tests import reference_store
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines
@@ -336,3 +337,34 @@ def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
 def test_a_store_that_does_not_fit_is_refused_with_the_cause(code, message):
     with pytest.raises(FarmError, match=message):
         jobs("kv", code)
+
+
+class Expiring:
+    def set(self, key, value, ttl): ...
+    def get(self, key): ...
+    def delete(self, key): ...
+
+
+def test_a_required_argument_is_named_as_the_cause_of_a_misfit():
+    with pytest.raises(FarmError, match=r"Expiring\.set needs the argument 'ttl'"):
+        jobs("kv", Expiring)
+
+
+def proxied():
+    class Proxy(dict):
+        __module__ = property(lambda _: __name__)  # as in wrapt
+
+    return Proxy()
+
+
+def test_a_proxy_whose_module_is_a_property_fits():
+    assert jobs("kv", proxied)[1].operations >= {"get", "set", "delete"}
+
+
+class Bounded(dict):
+    def __init__(self, limit=None):
+        self.limit = limit
+
+
+def test_a_parameter_named_limit_gets_a_small_capacity():
+    assert with_limit(jobs("kv", Bounded)[1], 4).shape.make.keywords == {"limit": 4}

@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql.interface import Features, Parts
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
-from fuzzfarm.targets.toolkit.owed import Owed
+from fuzzfarm.targets.toolkit.owed import Owed, Source
 from fuzzfarm.targets.toolkit.rules import Rule
 
 UNKNOWN: Final = catalog.STATEMENTS[Kind.UNKNOWN][0]
@@ -33,6 +33,7 @@ _ONLY_WORDS: Final = re.compile(
     r"(?i)(?:select|insert|update|delete|show|begin|start|commit|rollback)\b[a-z0-9 *,=()]*",
     re.ASCII,
 )
+_REJECTION: Final = Source("a rejection")
 
 
 class Wanted(enum.Enum):
@@ -86,7 +87,7 @@ def require(text: str, parts: Parts, kind: Kind | None = None) -> None:
                     _summary(text, statement, demand, parts),
                     shown(text),
                     check="classify",
-                    actual=label,
+                    actual=_REJECTION if label is None else label,
                     owed=RightLabel(text, Wanted.READ if demand.is_read else Wanted.NO_READ),
                 )
     _require_distinct(text, label, parts)
@@ -111,7 +112,7 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
                 summary,
                 shown(text),
                 check="classify",
-                actual=label,
+                actual=_REJECTION if label is None else label,
                 key=f"classify: {summary}: {kind}" if is_read and kind is not Kind.SELECT else None,
                 owed=RightLabel(text, Wanted.READ if is_read else Wanted.NO_READ, kind),
             )
