@@ -116,3 +116,9 @@ def match(
         unknown=tuple(unnamed[len(unused) :]),
         takes_leading=takes_any or len(first) == leading,
     )
+
+
+def is_only_forwarded(value: object, name: str) -> bool:
+    """Return whether a proxy has a special method only in case its real object has one too."""
+    real = value.__class__
+    return real is not type(value) and name.startswith("__") and not hasattr(real, name)

@@ -261,6 +261,8 @@ def _method(code: Code, value: object, operation: str, usual: tuple[str, ...]) -
 def _needs_nothing(value: object, name: str) -> bool:
     if inspect.getattr_static(value, name, None) is None:  # `__getattr__` may invent any method
         return False
+    if binding.is_only_forwarded(value, name):
+        return False
     method = getattr(value, name)
     return callable(method) and (name in _EXITS or not binding.match(method, ()).unknown)
 

@@ -121,7 +121,7 @@ def _fits(store: object, name: str, operation: str, *, is_declared: bool = False
         method = getattr(store, name)
     except Exception:  # `__getattr__` may look the name up as a key
         return False
-    if not callable(method):
+    if not callable(method) or binding.is_only_forwarded(store, name):
         return False
     parameters = TABLE[operation].leading
     found = binding.match(method, (), leading=len(parameters))

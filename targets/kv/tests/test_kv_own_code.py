@@ -350,15 +350,43 @@ def test_a_required_argument_is_named_as_the_cause_of_a_misfit():
         jobs("kv", Expiring)
 
 
+class Plain:
+    def __init__(self):
+        self.entries = {}
+        self.get = self.entries.get
+        self.set = self.entries.__setitem__
+
+    def delete(self, key):
+        self.entries.pop(key, None)
+
+
+class Proxy:
+    """It forwards every special method, as the proxies of wrapt do."""
+
+    __module__ = property(lambda _: __name__)
+    __class__ = property(lambda self: type(self.real))
+
+    def __init__(self, real):
+        self.real = real
+
+    def __getattr__(self, name):
+        return getattr(self.real, name)
+
+    def __len__(self):
+        return len(self.real)
+
+    def __exit__(self, *details):
+        return self.real.__exit__(*details)
+
+
 def proxied():
-    class Proxy(dict):
-        __module__ = property(lambda _: __name__)  # as in wrapt
-
-    return Proxy()
+    return Proxy(Plain())
 
 
-def test_a_proxy_whose_module_is_a_property_fits():
-    assert jobs("kv", proxied)[1].operations >= {"get", "set", "delete"}
+def test_a_proxy_has_only_the_special_methods_of_its_real_object():
+    subject = jobs("kv", proxied)[1]
+    assert subject.operations >= {"get", "set", "delete"}
+    assert ("length" in subject.operations, subject.shape.life.closing) == (False, "")
 
 
 class Bounded(dict):
