@@ -1,4 +1,4 @@
-"""Reads `[tool.fuzzfarm.subjects]`, which names the default subjects of the built-in targets."""
+"""Reads `[tool.fuzzfarm.subjects]`, which names the default subjects of targets and kits."""
 
 from __future__ import annotations
 

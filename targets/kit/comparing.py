@@ -1,7 +1,7 @@
 """The records with which a target describes how two versions of a subject are compared.
 
-Each target has a `Comparison` named `COMPARISON` in `subjects/comparison.py`. Both versions answer
-the same inputs. Only an input whose answers differ is split into claims, which the checks judge.
+Each target has one, which `parts.py` finds. Both versions answer the same inputs. Only an input
+whose answers differ is split into claims, which the checks judge.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The records with which a target describes how to try the features that are not declared.
 
-Each target has a `Trials` named `TRIALS` in `subjects/code_trials.py`.
+Each target has one `Trials`, which `parts.py` finds.
 """
 
 from __future__ import annotations
