@@ -103,6 +103,6 @@ def learned(sampler: Sampler, succeeds: Callable[[bytes], bool]) -> Convention:
     if False not in outcomes:
         raise MisfitError  # the sampler reports the exception
     raise MisfitError(
-        f"it runs no module that exports an empty function as {', '.join(_USUAL_NAMES)}, so "
+        f"it runs no empty function named {', '.join(_USUAL_NAMES)}, so "
         f"declare the exports that it calls, as in {_EXAMPLE}"
     )
