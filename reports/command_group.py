@@ -13,7 +13,7 @@ import click
 from fuzzfarm.harness.commands.options import help_texts
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.crash_json import to_json
+from fuzzfarm.harness.crashes.crash_json import to_shown_json
 from fuzzfarm.harness.crashes.store import DamagedCrash, crashes
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.output.group_description import described
@@ -176,7 +176,9 @@ def as_json(run: LoggedRun, stored: dict[str, Crash], groups: Sequence[CrashesGr
     """Return a run as JSON. The field `stored` holds the stored records of the run's crashes."""
     record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
     record["wall_s"] = run.wall_s
-    record["stored"] = {crash: to_json(stored[crash]) for crash in run.crashes if crash in stored}
+    record["stored"] = {
+        crash: to_shown_json(stored[crash]) for crash in run.crashes if crash in stored
+    }
     record["groups"] = [{"group": group.crashes[0], **group._asdict()} for group in groups]
     return json.dumps(record, indent=1) + "\n"
 

@@ -135,6 +135,14 @@ class Crash:
         """Return the suspected reason why replays have passed, or "" unless the crash is flaky."""
         return trial.reason if self.state == "flaky" else ""
 
+    def without_stale_doubts(self) -> Crash:
+        """Return the crash without the reasons and the gap that later replays have outdated."""
+        trials = {
+            key: dataclasses.replace(trial, reason=self.doubt_about(trial))
+            for key, trial in self.trials.items()
+        }
+        return dataclasses.replace(self, trials=trials, last_gap=self.gap)
+
     @property
     def versions(self) -> tuple[str, ...]:
         """The versions of the subject in which the crash occurred."""
@@ -346,7 +354,8 @@ def tried(crash: Crash, trial: Trial) -> Crash:
     example = dataclasses.replace(crash.example, failed=trial.failed, tries=trial.tries)
     # A version in which the bug is fixed is no evidence that the example is unreliable.
     known = example if trial.failed or not crash.example.failed else crash.example
-    return dataclasses.replace(crash, trials=newest, example=known)
+    crash = dataclasses.replace(crash, trials=newest, example=known)
+    return crash.without_stale_doubts() if crash.state == "fixed" else crash
 
 
 def passes_since(crash: Crash, reported: Return) -> list[Trial]:

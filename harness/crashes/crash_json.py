@@ -35,7 +35,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "checks": crash.checks,
         "state": crash.state,
         **({"unverified": crash.gap.reason} if crash.gap else {}),
-        **({"last_gap": plain(crash.gap)} if crash.gap else {}),
+        **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
         **({"reported_return": plain(crash.reported_return)} if crash.reported_return else {}),
         **({"widening": plain(crash.widening)} if crash.widening else {}),
         "reproduced": crash.reproduced,
@@ -45,7 +45,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "first_s": crash.first_s,
         "last_s": crash.last_s,
         "runs": _records(crash.runs),
-        **_trial_records(crash),
+        **_trial_records(crash.trials),
         "issues": _records(crash.issues),
         "bisections": _records(crash.bisections),
         "example": example_record(crash.example),
@@ -54,11 +54,14 @@ def to_json(crash: Crash) -> dict[str, Any]:
     }
 
 
-def _trial_records(crash: Crash) -> dict[str, Any]:
+def to_shown_json(crash: Crash) -> dict[str, Any]:
+    """Convert a crash for a reader. One that an older version has stored may have stale doubts."""
+    return to_json(crash.without_stale_doubts())
+
+
+def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
     """Return `trials` and the tables next to it. Older versions reject new fields in a trial."""
-    records = _records(crash.trials)
-    for key, trial in crash.trials.items():
-        records[key]["reason"] = crash.doubt_about(trial)
+    records = _records(trials)
     provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
     conditions: dict[str, dict[str, Any]] = {}
     for key, record in records.items():

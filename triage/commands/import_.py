@@ -16,7 +16,7 @@ import click
 
 from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.crash_json import to_json
+from fuzzfarm.harness.crashes.crash_json import to_shown_json
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.harness.output.wording import counted
@@ -178,8 +178,8 @@ def _summary(account: ImportAccount) -> str:
 
 def _record(account: ImportAccount, store: Home) -> dict[str, Any]:
     return {
-        "new": [to_json(crash) for crash in _read(account.new, store)],
-        "updated": [to_json(crash) for crash in _read(account.updated, store)],
+        "new": [to_shown_json(crash) for crash in _read(account.new, store)],
+        "updated": [to_shown_json(crash) for crash in _read(account.updated, store)],
         "unchanged": sorted(account.unchanged),
         "journals": len(account.runs),
         "corpus": account.corpus,

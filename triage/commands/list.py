@@ -12,7 +12,7 @@ import click
 
 from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import STATES, Crash
-from fuzzfarm.harness.crashes.crash_json import to_json
+from fuzzfarm.harness.crashes.crash_json import to_shown_json
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.findings import BRIEF, evidence_lines, more_members
 from fuzzfarm.harness.output.group_description import described
@@ -101,7 +101,7 @@ def command(
     elif as_json:
         shown = {group_of[crash.id] for crash in chosen}
         record = {
-            "crashes": [to_json(crash) | {"group": group_of[crash.id]} for crash in chosen],
+            "crashes": [to_shown_json(crash) | {"group": group_of[crash.id]} for crash in chosen],
             "groups": [
                 {"group": group.simplest.id, **described(group)._asdict()}
                 for group in groups

@@ -15,7 +15,7 @@ from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
-from fuzzfarm.harness.crashes.crash_json import to_json
+from fuzzfarm.harness.crashes.crash_json import to_shown_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output.findings import evidence_lines
@@ -62,7 +62,7 @@ def command(
     crash = load(store, crash_id)
     group = _group_of(crash, store)
     if as_json:
-        record = to_json(crash)
+        record = to_shown_json(crash)
         record["input"] = crash.example.shown.hex()
         record["trace"] = crash.example.failure.text
         record["folder"] = str(store.crash(crash.id))

@@ -105,7 +105,9 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     done = farm.triage("verify", number.id)
     code, out = done.code, done.stdout
     assert (code, "fixed: 0 of 10 replays failed" in out) == (0, True)
-    assert load(home, number.id).reproduced == "4/4"
+    fixed = load(home, number.id)
+    assert (fixed.reproduced, fixed.example.reproduced) == ("0/10", "4/4")
+    assert [trial.reason for trial in fixed.trials.values() if trial.reason] == []
     subject.write_text(broken)
     done = farm.triage("verify", "--all", "--times", "2", "--json")
     code, out = done.code, done.stdout

@@ -153,7 +153,11 @@ def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> N
         assert "cannot be read" in lines[0] or command[0] == "import" or is_newer, context
         assert len(lines[0]) < 600, context
     for command, ended in result.named:
-        assert (ended.code, ended.stdout) == (2, ""), command
+        assert ended.code == 2, command
+        if "json" in command:
+            assert bad in json.loads(ended.stdout)["error"], command
+        else:
+            assert ended.stdout == "", command
         assert ended.stderr.count("\n") == 1, command
     for command, ended in result.over_all:
         if is_newer and command[0] != "import":

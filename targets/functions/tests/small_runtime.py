@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import hashlib
+import mmap
 import sqlite3
 import threading
 
@@ -135,7 +136,9 @@ class Minimal:
         if BUG == "short-payload":
             payload = payload[:256]
         if BUG == "leak":
-            _state["leaked"].append(b"x" * 100_000)
+            # Memory that an earlier test has freed would be used again, and not count as growth.
+            _state["leaked"].append(mmap.mmap(-1, 100_000))
+            _state["leaked"][-1].write(b"x" * 100_000)
         megabytes = 128 if BUG == "global-memory" else function.megabytes
         lines = self._lines if BUG == "shared-log" else function.lines
         has_succeeded = False
