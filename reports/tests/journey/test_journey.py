@@ -340,7 +340,7 @@ def test_diff(project):
     if selection == "fuzz_pairs":  # the target's package has no function that shows the bug
         assert "no difference" in project.clone("review").type(command).stdout
         return
-    if selection in ("sql:literals", "header", "limiter"):  # a wrong answer is only a difference
+    if project.row.assertion:  # a wrong answer is only a difference
         assert "returns another result" in project.clone("review").type(command).stdout
         return
     if project.row.glue:
