@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from typing import Final, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
 from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 
 BUDGET: Final = 200
 T = TypeVar("T", bound=Hashable)
 Item = TypeVar("Item", bound=Hashable)
-Text = TypeVar("Text", str, bytes)
+Text = TypeVar("Text", str, bytes, list[Any])
 
 
 class Reduction(Generic[T]):
@@ -128,7 +128,7 @@ def replaced(story: Sequence[Item], index: int, *steps: Item) -> list[Item]:
 
 
 def shorter(text: Text) -> Iterator[Text]:
-    """Yield a text without each half, each quarter, and so on down to each character."""
+    """Yield a text or a list without each half, each quarter, and so on down to each item."""
     size = len(text)
     while size := size // 2:
         for start in range(0, len(text), size):

@@ -176,9 +176,7 @@ class Sampler:
             evidence = misfits.with_call(cause, attempt.calls if attempt else ())
         return misfits.error(self.code, target, shapes, evidence)
 
-    def verdict_on_fatal(
-        self, fatal: FatalCall, target: str = "", shapes: Sequence[str] = ()
-    ) -> Exception:
+    def verdict_on_fatal(self, fatal: FatalCall, target: str, shapes: Sequence[str]) -> Exception:
         """Return the crash or the usage error for a sample that has never returned."""
         ending = "does not return" if fatal.is_hang else f"ends the process with {fatal}"
         sample = f"{fatal.calls[-1].without_outcome()} {ending}"

@@ -23,7 +23,6 @@ from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.owed import Answers, Owed, Source
 from fuzzfarm.targets.toolkit.program.operations import Interface
-from fuzzfarm.targets.toolkit.program.stand_ins import Remote
 from fuzzfarm.targets.toolkit.rules import Rule
 from fuzzfarm.targets.toolkit.same_failure import error_of
 from fuzzfarm.targets.toolkit.scripts import Setting
@@ -81,15 +80,7 @@ class FunctionKit(Kit):
     @functools.cached_property
     def interfaces(self) -> Sequence[Interface]:
         """The one operation through which a program offers the function."""
-
-        def stand_in(remote: Remote, *arguments: object) -> object:
-            return remote(*arguments)
-
-        names = ("_remote", *self._stub.parameters)
-        parameters = [inspect.Parameter(name, inspect.Parameter.POSITIONAL_ONLY) for name in names]
-        stand_in.__name__ = stand_in.__qualname__ = self._stub.name
-        vars(stand_in)["__signature__"] = inspect.Signature(parameters)
-        return (Interface([self._stub.request()], stand_in, has_maps=not self.is_built_in),)
+        return (Interface([self._stub.request()], has_maps=not self.is_built_in),)
 
     def outline(self) -> str:
         """Return the function."""

@@ -77,7 +77,7 @@ class Texts(Inputs):
 
     def simpler(self, data: bytes) -> Iterator[bytes]:
         """Yield the input without some of its tokens, and then without some of its bytes."""
-        yield from map(b"".join, _without_parts(self.grammar.tokens(data)))
+        yield from map(b"".join, shorter(self.grammar.tokens(data)))
         yield from shorter(data)
 
     def mutated(self, data: bytes, words: Words, rng: random.Random) -> bytes:
@@ -90,18 +90,6 @@ class Texts(Inputs):
 
 def _encoding(build: Generator) -> Callable[[Draw], bytes]:
     return lambda draw: str(build(draw)).encode(errors="replace")
-
-
-def _without_parts(items: Sequence[Any]) -> Iterator[list[Any]]:
-    """Yield a list without each half, each quarter, and so on down to each item."""
-    size = len(items)
-    while size:
-        size //= 2
-        step = max(size, 1)
-        for start in range(0, len(items), step):
-            yield [*items[:start], *items[start + step :]]
-        if size == 1:
-            return
 
 
 class Decisions(Inputs):
@@ -213,7 +201,7 @@ class Histories(Inputs):
     def simpler(self, data: bytes) -> Iterator[bytes]:
         """Yield the history without some steps, and with earlier values of their lists."""
         steps = self._steps(data)
-        for fewer in _without_parts(steps[1:]):
+        for fewer in ([], *shorter(steps[1:])):
             yield self._format.encode([steps[0], *fewer])
         for step in dict.fromkeys(steps):
             for plainer in self._plainer(step):

@@ -25,7 +25,6 @@ from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
 from fuzzfarm.targets.toolkit.owed import Answers, Owed
 from fuzzfarm.targets.toolkit.program.operations import CLOSE, NEW
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -154,7 +153,7 @@ class StoryWriter:
             others = (each for each in self._calls.values() if each.operation == call.operation)
             sample = next((each.result for each in others if each.result is not None), None)
             ending, owed = expectations.translated(error.owed, call, source, names, sample)
-            outcome = _outcome_of(call)
+            outcome = writing.outcome_of(call.record())
         found = Explanation(
             function=self._spelling.function, expected=owed.words, replay=self.replay
         )
@@ -191,13 +190,16 @@ class StoryWriter:
                 elif call in names:
                     written += (
                         Step(f"{names[call]} = {statement}"),
-                        Step(names[call], _outcome_of(call)),
+                        Step(names[call], writing.outcome_of(call.record())),
                     )
                 elif call.error is not None:
                     written.append(Step(writing.unless_rejected(self._setting, statement)))
                 else:
                     written.append(
-                        Step(statement, "" if call.result is None else _outcome_of(call))
+                        Step(
+                            statement,
+                            "" if call.result is None else writing.outcome_of(call.record()),
+                        )
                     )
         for same, group in itertools.groupby(written):
             count = len([*group])
@@ -241,12 +243,6 @@ class StoryWriter:
             yield f"now += {seconds}"
         elif self._sleeps:
             yield f"time.sleep({seconds})"
-
-
-def _outcome_of(call: Call) -> str:
-    if isinstance(call.error, RejectionError):
-        return of_exception(call.error.error)
-    return of_value(call.result)
 
 
 def _repeated(outcome: str, count: int) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.program.operations import Interface, Kind, Operation
-from fuzzfarm.targets.toolkit.program.stand_ins import Remote
 
 READ_PACKET: Final = Operation(
     "read_packet",
@@ -25,23 +24,8 @@ CLASSIFY: Final = Operation(
 )
 
 
-def read_packet(remote: Remote, data: bytes) -> object:
-    """Return the first packet with its size, or None."""
-    return remote(data)
-
-
-def statement_id(remote: Remote, payload: bytes) -> object:
-    """Return the ID, or None."""
-    return remote(payload)
-
-
-def classify(remote: Remote, sql: str) -> object:
-    """Return the program's label."""
-    return remote(sql)
-
-
 INTERFACES: Final = (
-    Interface([READ_PACKET], read_packet),
-    Interface([STATEMENT_ID], statement_id),
-    Interface([CLASSIFY], classify),
+    Interface([READ_PACKET]),
+    Interface([STATEMENT_ID]),
+    Interface([CLASSIFY]),
 )

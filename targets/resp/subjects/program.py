@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.program.operations import NEW, Interface, Kind, Operation
-from fuzzfarm.targets.toolkit.program.stand_ins import Remote, RemoteObject
+from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
 
 _VALUES: Final = (
     "Convert your own type of value: an array is a list, a string is bytes, an integer is a "
@@ -32,11 +32,6 @@ PARSER: Final = (
 )
 
 
-def parse(remote: Remote, data: bytes) -> object:
-    """Return the first value with its size, or None."""
-    return remote(data)
-
-
 class Parser(RemoteObject):
     """A parser that keeps an incomplete frame itself."""
 
@@ -49,6 +44,6 @@ class Parser(RemoteObject):
 
 
 INTERFACES: Final = (
-    Interface([PARSE], parse, has_maps=True),
+    Interface([PARSE], has_maps=True),
     Interface(PARSER, Parser, has_maps=True),
 )

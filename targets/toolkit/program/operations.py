@@ -70,14 +70,14 @@ class Operation:
         for kind, argument in zip(self.parameters.values(), arguments, strict=True):
             if kind is Kind.TEXTS and isinstance(argument, list):
                 found += map(str, argument)
-            elif isinstance(argument, str | bytes | int) and type(argument) is _TYPES.get(kind):
+            elif isinstance(argument, str | bytes | int) and type(argument) is TYPES.get(kind):
                 found.append(argument)
             else:
                 raise TypeError(f"{self.name} takes no {type(argument).__name__}")
         return tuple(found)
 
 
-_TYPES: Final = {Kind.TEXT: str, Kind.BYTES: bytes, Kind.NUMBER: int, Kind.TIME: int}
+TYPES: Final = {Kind.TEXT: str, Kind.BYTES: bytes, Kind.NUMBER: int, Kind.TIME: int}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -85,10 +85,11 @@ class Interface:
     """One function, or one kind of object, that a target can test."""
 
     operations: Sequence[Operation]
-    stand_in: Callable[..., object]
+    stand_in: Callable[..., object] | None = None
     """The Python code with a shape that the target knows.
 
     This is a function whose first parameter takes a `Remote`, or a subclass of `RemoteObject`.
+    A function that would only pass its arguments on needs none.
     """
     has_clock: bool = False
     """Whether the results depend on the time of the requests."""

@@ -16,6 +16,7 @@ from fuzzfarm.targets.toolkit.program.operations import (
     CONSTRUCTORS,
     NEW,
     OPEN,
+    TYPES,
     Interface,
     Operation,
 )
@@ -92,10 +93,10 @@ class Remote:
     @functools.cached_property
     def stand_in(self) -> Callable[..., object]:
         """The function, or the class with only the methods that the program offers."""
-        declared = self.interface.stand_in
+        declared = self.interface.stand_in or _function_for(self.interface.operations[0])
         if isinstance(declared, type) and issubclass(declared, RemoteObject):
             return type(self.interface.name.title(), (RemoteObject,), declared._members(self))
-        passing: Callable[..., object] = self.interface.stand_in
+        passing: Callable[..., object] = declared
 
         @functools.wraps(declared)
         def function(*arguments: object, **keywords: object) -> object:
@@ -192,6 +193,23 @@ class RemoteObject:
         del remote.objects[self._number]
         if remote.lists(CLOSE) and remote.program.is_running(self._start):
             self._call(CLOSE)
+
+
+def _function_for(operation: Operation) -> Callable[..., object]:
+    """Return a stand-in with the name, the parameters and the type hints of an operation."""
+    kind = inspect.Parameter.POSITIONAL_OR_KEYWORD
+    hints = {name: TYPES[each].__name__ for name, each in operation.parameters.items()}
+    parameters = [inspect.Parameter(name, kind, annotation=hint) for name, hint in hints.items()]
+    signature = inspect.Signature([inspect.Parameter("_remote", kind), *parameters])
+
+    def function(*arguments: Any, **keywords: object) -> object:
+        remote, *values = signature.bind(*arguments, **keywords).arguments.values()
+        return remote(*values)
+
+    function.__name__ = function.__qualname__ = operation.name
+    function.__annotations__ = hints
+    vars(function)["__signature__"] = signature
+    return function
 
 
 def _passing_on(operation: Operation) -> Callable[..., object]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.program.operations import Interface, Kind, Operation
-from fuzzfarm.targets.toolkit.program.stand_ins import Remote
 
 LOAD: Final = Operation(
     "load",
@@ -21,14 +20,4 @@ RUN: Final = Operation(
 )
 
 
-def load(remote: Remote, data: bytes) -> object:
-    """Return what the program has made of a module."""
-    return remote(data)
-
-
-def run(remote: Remote, module: bytes, milliseconds: int, memory_bytes: int) -> object:
-    """Run a module in the program."""
-    return remote(module, milliseconds, memory_bytes)
-
-
-INTERFACES: Final = (Interface([LOAD], load), Interface([RUN], run))
+INTERFACES: Final = (Interface([LOAD]), Interface([RUN]))
