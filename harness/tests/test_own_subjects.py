@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, git
 
-GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/test-your-own-parser.md"
+GUIDE = pathlib.Path(__file__).parents[2] / "docs/guides/test-parsers-and-stores.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
 PROJECT = '[project]\nname = "edge"\nversion = "1"\n'
 DIGESTS = """import re

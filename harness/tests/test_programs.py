@@ -260,7 +260,7 @@ def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
 
 @pytest.mark.parametrize(
     ("heading", "language"),
-    [("An example", "go"), ("TypeScript", "javascript"), ("Async Rust", "rust")],
+    [("Go", "go"), ("TypeScript", "javascript"), ("Async Rust", "rust")],
 )
 def test_the_guide_works_as_it_is_written(tmp_path, heading, language):
     farm = programs.with_registries(programs.empty_project(tmp_path, language))
@@ -276,8 +276,6 @@ def test_the_guide_works_as_it_is_written(tmp_path, heading, language):
         elif name:
             (farm.project / name).parent.mkdir(exist_ok=True)
             (farm.project / name).write_text(content)
-        elif kind == "toml":
-            assert content in (farm.project / "pyproject.toml").read_text()
         elif kind == "text":
             assert [line for line in content.splitlines() if line not in printed] == [], printed
         else:

@@ -4,18 +4,46 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 
 import pytest
 import yaml
 
+from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
+RUST_PARSER = r"""
+fn length(data: &[u8], at: usize, marker: u8) -> Result<Option<(usize, usize)>, String> {
+    let Some(end) = data[at..].windows(2).position(|it| it == b"\r\n") else { return Ok(None) };
+    match &data[at..at + end] {
+        [first, digits @ ..] if *first == marker && digits.iter().all(u8::is_ascii_digit) => {
+            let number = String::from_utf8_lossy(digits).parse::<u32>();
+            Ok(Some((number.map_err(|error| error.to_string())? as usize, at + end + 2)))
+        }
+        _ => Err("expected a length".into()),
+    }
+}
+
+pub fn parse(data: &[u8]) -> Result<Option<(Vec<Vec<u8>>, usize)>, String> {
+    let Some((count, mut at)) = length(data, 0, b'*')? else { return Ok(None) };
+    let mut words = Vec::new();
+    for _ in 0..count {
+        let Some((size, start)) = length(data, at, b'$')? else { return Ok(None) };
+        at = start + size + 2;
+        if data.len() < at {
+            return Ok(None);
+        }
+        words.push(data[start..start + size].to_vec());
+    }
+    Ok(Some((words, at)))
+}
+"""
 
 
 def shell(line, folder, variables=None):
@@ -72,13 +100,51 @@ def test_the_readme_shows_only_output_that_the_tutorial_gets():
     readme = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8")
     tutorial = PAGE.read_text(encoding="utf-8")
     shown = [
-        line.removeprefix("+").strip()
+        line.strip()
         for language, _, content in BLOCK.findall(readme)
-        if language != "sh"
+        if language not in ("sh", "rust")  # the next test runs the Rust code
         for line in content.splitlines()
     ]
-    assert len(shown) > 10
+    assert any(line.startswith("expected: ") for line in shown)
     assert [line for line in shown if line not in tutorial] == []
+
+
+@pytest.mark.integration
+def test_the_readme_puts_a_python_parser_and_a_rust_parser_under_the_gate(tmp_path):
+    farm = programs.empty_project(tmp_path, "rust")
+    project = farm.project
+    (parser,) = (it for _, name, it in BLOCK.findall(PAGE.read_text()) if "protocol" in name)
+    files = {
+        "cache/protocol.py": parser.replace("position].strip()", "position - 2]"),
+        "Cargo.toml": '[package]\nname = "cache"\nversion = "0.1.0"\nedition = "2021"\n',
+        "src/lib.rs": RUST_PARSER,
+        ".gitignore": "__pycache__\n/target\n",
+    }
+    for name, content in files.items():
+        (project / name).parent.mkdir(exist_ok=True)
+        (project / name).write_text(content)
+    sections = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8").split("\n## ")
+    (rust,) = (section for section in sections if section.startswith("A parser in Rust"))
+    gate = ("gate", "--base", "main", "--executions", "50")
+    _, *steps = BLOCK.findall(sections[0] + rust)  # the first block is for a clone of fuzzfarm
+    for language, _, content in steps:
+        if language == "rust":
+            outline = content.partition("\n")[0] + "\n    unfilled()\n}\n"
+            programs.replace(project / "fuzz/fuzz_resp/main.rs", outline, content)
+        for line in content.splitlines() if language == "sh" else ():
+            program, *arguments = shlex.split(line, comments=True)
+            if program == "git":
+                shell(line, project)
+            elif program == "fuzz":
+                done = farm.fuzz(*arguments, *(gate[3:] if arguments[0] != "new" else ()))
+                assert done.code == 0, done.stdout + done.stderr
+
+    programs.replace(project / "cache/protocol.py", "position - 2]", "position].strip()")
+    programs.replace(project / "src/lib.rs", "].to_vec()", "].trim_ascii().to_vec()")
+    done = farm.fuzz(*gate)
+    assert done.code == 1
+    assert "cache.protocol.parse: " in done.stdout
+    assert "fuzz_resp.parse: " in done.stdout
 
 
 @pytest.mark.integration
@@ -88,6 +154,7 @@ def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
     assert [crash["state"] for crash in crashes] == ["fixed"] * 3
     committed = shell("git ls-files", tmp_path)
     assert "fuzz/bin/fuzz_path" not in committed
+    assert ".bak" not in committed
     report = (tmp_path / "report.html").read_text(encoding="utf-8")
     for crash in crashes:
         assert f"/{crash['id']}\n" in committed

@@ -14,7 +14,7 @@ from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 WORKFLOW = re.search(
     r"```yaml\n(.*?)```",
-    (ROOT / "docs/guides/fuzz-every-night.md").read_text(encoding="utf-8"),
+    (ROOT / "docs/guides/fuzz-in-ci.md").read_text(encoding="utf-8"),
     re.DOTALL,
 )[1]
 PROJECT = """[project]

@@ -20,7 +20,7 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import (
 )
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
-PAGE = (ROOT / "docs/guides/fuzz-a-rust-crate.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/guides/run-existing-fuzz-tests.md").read_text(encoding="utf-8")
 WORKFLOW = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1]
 
 

@@ -37,7 +37,7 @@ def test_the_workflow_is_that_of_the_guide_and_is_written_once(init):
     code, out, _ = init()
     assert code == 0
     assert "found to fuzz:\n  fuzz/fuzz_loads.py\n  tests/test_loads.py\n" in out
-    assert WORKFLOW.read_text() == shown_in("docs/guides/fuzz-every-night.md")[0]
+    assert WORKFLOW.read_text() == shown_in("docs/guides/fuzz-in-ci.md")[0]
     code, out, _ = init()
     assert (code, "is up to date" in out, IGNORE.read_text()) == (0, True, ".fuzz/\n")
 

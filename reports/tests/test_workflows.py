@@ -53,7 +53,7 @@ def shown(tmp_path: pathlib.Path) -> list[pathlib.Path]:
     ]
     matrix = templates.workflow(f"OWNER/fuzzfarm@{'0' * 40}", ["fuzz/"], setup, is_matrix=True)
     (folder / "matrix.yml").write_text(matrix, encoding="utf-8")
-    assert (folder / "guides-fuzz-every-night-1.yml").exists()
+    assert (folder / "guides-fuzz-in-ci-1.yml").exists()
     return sorted(folder.iterdir())
 
 

@@ -15,8 +15,7 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 pytestmark = pytest.mark.integration
 
-NIGHTLY = shown_in("docs/guides/fuzz-every-night.md")[0]
-GATE = shown_in("docs/guides/check-pull-requests.md")[0]
+NIGHTLY, GATE = shown_in("docs/guides/fuzz-in-ci.md")
 
 
 def verdict(repository, run):

@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.wire.dialogs import read
 
 pytest.importorskip("boofuzz")
-DOCUMENT = pathlib.Path(__file__).parents[4] / "docs/guides/check-protocol-replies.md"
+DOCUMENT = pathlib.Path(__file__).parents[4] / "docs/guides/fuzz-servers-and-apis.md"
 SERVER = """
 import os, socketserver, sys
 

@@ -9,6 +9,9 @@ from fuzzfarm.harness.tests.programs import toolchain_variables
 GUIDE = pathlib.Path(__file__).resolve().parents[4] / "docs/guides/write-a-kit.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
 OF_GUIDE = {name: text for _, name, text in BLOCK.findall(GUIDE.read_text()) if name}
+OF_GUIDE["fuzz_targets/limiter/__init__.py"] = (
+    pathlib.Path(__file__).with_name("limiter_kit.py").read_text()
+)
 
 MERGE = '''\
 """Merges intervals. The generator's values are lists, and the code may change them."""

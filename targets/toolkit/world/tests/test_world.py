@@ -367,9 +367,8 @@ def test_the_example_of_the_manual_finds_its_bug() -> None:
 
     For brevity, the example does not close its connections.
     """
-    manual = (pathlib.Path(__file__).parents[4] / "docs/guides/simulate-a-network.md").read_text(
-        encoding="utf-8"
-    )
+    page = pathlib.Path(__file__).parents[4] / "docs/guides/write-a-target.md"
+    manual = page.read_text(encoding="utf-8").partition("## Simulate a network\n")[2]
     names: dict[str, type] = {}
     exec(manual.partition("```python\n")[2].partition("```")[0], names)
     with pytest.raises(AssertionError):
