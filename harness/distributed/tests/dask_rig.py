@@ -19,15 +19,14 @@ from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish, pause
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support import deadlines
 
-PAGES = (ROOT / "docs/reference/distributed.md", ROOT / "harness/distributed/DEPLOYMENT.md")
+PAGE = ROOT / "harness/distributed/DEPLOYMENT.md"
 DASK = (sys.executable, "-m", "dask")
 PRIVATE = ("--protocol", "tls", "--no-dashboard", "--dashboard-address", "127.0.0.1:0")
 
 
 def recipe(heading, number=0):
-    """Return a code block from a section of the deployment pages."""
-    text = "".join(page.read_text(encoding="utf-8") for page in PAGES)
-    section = text.split(f"\n## {heading}\n")[1]
+    """Return a code block from a section of the deployment page."""
+    section = PAGE.read_text(encoding="utf-8").split(f"\n## {heading}\n")[1]
     return re.findall(r"^```\w+\n(.*?)^```", section, re.DOTALL | re.MULTILINE)[number]
 
 

@@ -4,7 +4,6 @@ import contextlib
 import dataclasses
 import os
 import pathlib
-import re
 import signal
 import sys
 import tomllib
@@ -27,12 +26,9 @@ def rig_of(**fields):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("has_primary", [False, True])
-def test_the_haproxy_of_the_manual_passes_and_restarts(servers, monkeypatch, has_primary):
+def test_the_example_for_haproxy_passes_and_restarts(servers, monkeypatch, has_primary):
     need("haproxy")
-    page = (
-        pathlib.Path(__file__).resolve().parents[3] / "docs/reference/targets/mysql_proxy.md"
-    ).read_text()
-    text = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]
+    text = pathlib.Path(__file__).with_name("haproxy.toml").read_text(encoding="utf-8")
     entry = tomllib.loads(text)["tool"]["fuzzfarm"]["servers"]["mine"]
     if has_primary:
         monkeypatch.setenv("PW", servers.password)

@@ -1,17 +1,17 @@
-"""The settings and the client in docs/reference/clusters/etcd.md, against a real etcd."""
+"""The example settings and client for etcd, against a real etcd."""
 
-import re
+import pathlib
+import shutil
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.harness.tests.test_tidy import ROOT
 from fuzzfarm.targets.frontends.cluster.promises.linearizable import STALE_READ
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/reference/clusters/etcd.md").read_text(encoding="utf-8")
-BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
+EXAMPLES = pathlib.Path(__file__).with_name("examples")
+SETTINGS = (EXAMPLES / "etcd.toml").read_text(encoding="utf-8")
 
 
 @pytest.mark.integration
@@ -22,8 +22,8 @@ BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL
 def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code):
     need("etcd")
     need_namespaces()
-    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"].replace(":Etcd", f":{client}"))
-    (tmp_path / "etcd_client.py").write_text(BLOCKS["python"])
+    (tmp_path / "pyproject.toml").write_text(SETTINGS.replace(":Etcd", f":{client}"))
+    shutil.copy(EXAMPLES / "etcd_client.py", tmp_path)
     (tmp_path / "schedule").write_text("1 partition leader | others\n8 end")
     done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "schedule", "cluster@etcd")
     assert done.code == code, done.stdout + done.stderr
@@ -44,8 +44,8 @@ def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code
 )
 def test_etcd_passes_the_election_scenarios(tmp_path, name):
     need("etcd")
-    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"])
-    (tmp_path / "etcd_client.py").write_text(BLOCKS["python"])
+    (tmp_path / "pyproject.toml").write_text(SETTINGS)
+    shutil.copy(EXAMPLES / "etcd_client.py", tmp_path)
     (tmp_path / "input").write_text(name)
     done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "input", "cluster:scenarios@etcd")
     assert done.code == 0, done.stdout + done.stderr

@@ -1,13 +1,13 @@
-"""The settings in docs/reference/clusters/serf.md, against real serf agents."""
+"""The example settings for serf, against real serf agents."""
+
+import pathlib
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.harness.tests.test_tidy import ROOT
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/reference/clusters/serf.md").read_text(encoding="utf-8")
-SETTINGS = PAGE.partition("```toml\n")[2].partition("```")[0]
+SETTINGS = (pathlib.Path(__file__).parent / "examples/serf.toml").read_text(encoding="utf-8")
 
 
 @pytest.fixture

@@ -1,29 +1,28 @@
-"""The settings in docs/reference/clusters/valkey.md, against real servers and Sentinels."""
+"""The example settings for Valkey, against real servers and Sentinels."""
 
-import re
+import pathlib
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.harness.tests.test_tidy import ROOT
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/reference/clusters/valkey.md").read_text(encoding="utf-8")
-BLOCKS = dict(re.findall(r"^```(\w*)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
+SETTINGS = (pathlib.Path(__file__).parent / "examples/valkey.toml").read_text(encoding="utf-8")
+CUT = "1.0 partition leader | others\n7.0 end\n"
 
 
 @pytest.mark.integration
 @pytest.mark.core
 @pytest.mark.parametrize(
     ("schedule", "code"),
-    [pytest.param("5 end", 0, marks=pytest.mark.nightly), (BLOCKS[""], 1)],
+    [pytest.param("5 end", 0, marks=pytest.mark.nightly), (CUT, 1)],
     ids=["calm", "cut"],
 )
 def test_writes_are_lost_only_in_a_failover(tmp_path, schedule, code):
     need("redis-server")
     need_namespaces()
-    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"].replace("valkey-", "redis-"))
+    (tmp_path / "pyproject.toml").write_text(SETTINGS.replace("valkey-", "redis-"))
     (tmp_path / "schedule").write_text(schedule)
     result = Farm(tmp_path / "home", tmp_path).fuzz("replay", "schedule", "cluster:faults@valkey")
     assert result.code == code, result.stdout + result.stderr
