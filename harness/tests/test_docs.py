@@ -19,7 +19,7 @@ import yaml
 
 from fuzzfarm.harness.commands.options import libfuzzer_flags
 from fuzzfarm.harness.crashes.crash import STATES, Bisection, Crash, Example, Issue, Seen, Trial
-from fuzzfarm.harness.engines.programs import rules
+from fuzzfarm.harness.distributed.settings import DistributedSettings
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.support import exit_status
@@ -27,18 +27,19 @@ from fuzzfarm.harness.support.help_pages import OPTION_GROUPS
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
+from fuzzfarm.targets.discovery import project_functions
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.pyfunction.settings import PackageSettings
 from fuzzfarm.targets.support import project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import credentials
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
-"""The targets that run the user's own code. Each has a page of the manual instead."""
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
-NOT_SETTINGS = {"name", "port", "project"}
+MANUAL_WORDS = 35_000
+NOT_SETTINGS = {"name", "port", "project", "folder"}
 """Fields of settings that are not keys in `pyproject.toml`."""
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
@@ -53,8 +54,8 @@ class Quoted:
 
 
 def documents(root: pathlib.Path) -> list[pathlib.Path]:
-    """Return every README and the pages of `.github` and `docs`, but none that a tool left."""
-    paths = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
+    """Return the READMEs, the changelog and the pages of `.github` and `docs`, but no build's."""
+    paths = [root / "README.md", root / "CHANGELOG.md", *root.glob("[a-z]*/**/README.md")]
     paths += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md"), *root.glob("targets/*/*.md")]
     paths += [*root.glob("harness/*/*.md"), *root.glob("reports/bench/*.md")]
     return sorted({path for path in paths if "build" not in path.parts})
@@ -195,21 +196,41 @@ def test_every_option_of_a_run_is_in_a_group() -> None:
     assert re.findall(r"(?m)^([\w ]+):$", text.partition("Examples:")[2]) == [*OPTION_GROUPS]
 
 
+def section_of(page: str, heading: str) -> str:
+    """Return the text below a second-level heading of a reference page."""
+    text = (ROOT / "docs/reference" / page).read_text(encoding="utf-8")
+    return text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+
+
+def test_every_table_of_settings_is_documented() -> None:
+    text = (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8")
+    documented = re.findall(r"(?:\| `|\[tool\.fuzzfarm\.)(\w+)", text)
+    assert set(project.SETTINGS) - set(documented) == set()
+
+
 @pytest.mark.parametrize(
-    ("page", "keys"),
+    ("heading", "settings"),
     [
-        ("configuration", project.SETTINGS),
-        ("configuration", dataclasses.fields(nightly.NightlySettings)),
-        ("sandbox", dataclasses.fields(permissions.SandboxSettings)),
-        ("secrets", dataclasses.fields(credentials.Settings)),
-        ("servers", dataclasses.fields(ServerSettings)),
-        ("clusters", dataclasses.fields(ClusterSettings)),
+        ("Functions", project_functions.Entry),
+        ("Packages", PackageSettings),
+        ("Servers", ServerSettings),
+        ("Clusters", ClusterSettings),
+        ("Sandbox", permissions.SandboxSettings),
+        ("Secrets", credentials.Settings),
+        ("Nightly", nightly.NightlySettings),
+        ("Distributed runs", DistributedSettings),
     ],
 )
-def test_every_setting_is_documented(page, keys) -> None:
-    text = (ROOT / "docs/reference" / f"{page}.md").read_text(encoding="utf-8")
-    names = {getattr(key, "name", key) for key in keys} - NOT_SETTINGS
+def test_every_setting_is_documented(heading: str, settings: type) -> None:
+    text = section_of("configuration.md", heading).replace("-", "_")
+    names = {field.name for field in dataclasses.fields(settings)} - NOT_SETTINGS
     assert names - set(re.findall(r"`(\w+)`", text)) == set()
+
+
+def test_the_manual_is_short() -> None:
+    pages = [ROOT / "README.md", *ROOT.glob("docs/**/*.md")]
+    words = {named(page): len(page.read_text(encoding="utf-8").split()) for page in pages}
+    assert sum(words.values()) <= MANUAL_WORDS, words
 
 
 def test_every_input_and_output_of_the_action_is_documented() -> None:
@@ -218,19 +239,9 @@ def test_every_input_and_output_of_the_action_is_documented() -> None:
     assert [it for it in (*action["inputs"], *action["outputs"]) if f"| `{it}` |" not in text] == []
 
 
-@pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name not in OWN_CODE])
-def test_every_target_has_a_page_with_its_subjects_and_checks(name: str) -> None:
-    text = (ROOT / "docs/reference/targets" / f"{name}.md").read_text(encoding="utf-8")
-    introduction = text.partition("\n## ")[0]
-    assert any(command.whole for command in quoted(introduction))
-    (target,) = (it.target for it in BUILT_IN if it.name == name)
-    assert [it for it in (*target.subjects, *target.checks) if f"`{it}" not in text] == []
-
-
-def test_the_diagram_of_states_has_those_of_the_code() -> None:
-    """Any state can lead to `allowed`, so a sentence describes that one."""
-    text = (ROOT / "docs/reference/triage.md").read_text(encoding="utf-8")
-    assert {*re.findall(r"--> (\w+)", text), "allowed"} == set(STATES)
+def test_the_table_of_states_has_those_of_the_code() -> None:
+    documented = re.findall(r"(?m)^\| `(\w+)` \|", section_of("cli.md", "Crash states"))
+    assert sorted(documented) == sorted(STATES)
 
 
 def test_the_map_of_the_harness_has_its_packages_in_the_order_of_their_layers() -> None:
@@ -263,15 +274,6 @@ def test_the_sample_event_has_the_fields_of_a_real_one() -> None:
     text = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8")
     sample = json.loads(text.partition("```json\n")[2].partition("```")[0])
     assert set(sample) == {"run", "time_s", "job", "event", *events.KINDS[sample["event"]]._fields}
-
-
-def test_each_doubt_is_documented_with_its_weight() -> None:
-    text = (ROOT / "docs/reference/python-code.md").read_text(encoding="utf-8")
-    documented = dict(re.findall(r"(?m)^\| `([\w-]+)` \| (\d) \|", text))
-    weights = {
-        rule.code: rules.RuleVerdict.of(rules.Reason(rule, "")).weakness for rule in rules.Rule
-    }
-    assert documented == {code: str(weight) for code, weight in weights.items() if weight}
 
 
 def test_every_field_of_an_event_and_a_crash_is_documented() -> None:

@@ -101,7 +101,7 @@ class Rule(enum.Enum):
 
     @property
     def code(self) -> str:
-        """The name in JSON and in the manual."""
+        """The name in JSON and in `triage show`."""
         return self.name.lower().replace("_", "-")
 
     def reason(self, **details: object) -> Reason:

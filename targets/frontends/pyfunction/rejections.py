@@ -1,6 +1,10 @@
 """Distinguishes the errors with which a function rejects input on purpose from its bugs.
 
-A verdict depends only on the error and on the code, never on earlier executions.
+A verdict depends only on the error and on the code, never on earlier executions. An error is a
+rejection if the user allows its class (`allowed`), or if the package defines the class (`own`),
+names it in the docstring (`documented`) or creates the error in a `raise` statement (`raised`).
+So is a dependency's deliberate error (`dependency`), and that of compiled code, whose `raise`
+statements cannot be seen (`native`).
 """
 
 from __future__ import annotations

@@ -166,7 +166,7 @@ def test_a_user_who_may_not_read_the_limit_must_declare_it(server, tmp_path) -> 
 @pytest.mark.integration
 @pytest.mark.core
 def test_the_acl_in_the_manual_is_enough(server) -> None:
-    manual = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/servers.md"
+    manual = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/sandbox.md"
     (line,) = re.findall(r"^ACL SETUSER fuzz (.+)$", manual.read_text("utf-8"), re.MULTILINE)
     rules = line.replace("PASSWORD", PASSWORD).encode().split()
     server.ask(b"ACL", b"SETUSER", b"fuzz", b"reset", *rules)

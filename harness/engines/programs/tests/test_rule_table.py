@@ -1,6 +1,4 @@
-"""Every rule in the table changes a verdict, and the manual names it."""
-
-import pathlib
+"""Every rule in the table changes a verdict."""
 
 import pytest
 
@@ -55,9 +53,3 @@ def decisions(rule, folder):
 @pytest.mark.parametrize("rule", [rule for rule in Rule if rule not in WITH_OWN_TEST], ids=str)
 def test_each_rule_alone_decides_the_rank_of_some_failure(rule, tmp_path):
     assert any(decisions(rule, tmp_path))
-
-
-def test_the_manual_names_every_rule():
-    page = pathlib.Path(__file__).resolve().parents[4] / "docs/reference/python-code.md"
-    text = page.read_text(encoding="utf-8")
-    assert [rule.code for rule in Rule if f"`{rule.code}`" not in text] == []

@@ -91,7 +91,9 @@ def test_the_reference_has_each_operation_and_marks_the_optional_ones(target):
 
 
 def test_the_reference_has_each_key():
-    assert [key for key in settings.KEYS if f"| `{key}` |" not in PAGE.read_text()] == []
+    text = PAGE.with_name("configuration.md").read_text().partition("### Programs")[2]
+    table = text.partition("\n## ")[0]
+    assert [key for key in settings.KEYS if f"| `{key}` |" not in table] == []
 
 
 @pytest.mark.parametrize(
