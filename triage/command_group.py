@@ -11,31 +11,31 @@ VERBS = (
     "keep", "accept", "dismiss", "merge", "split", "export", "import", "file",
 )  # fmt: skip
 SECTIONS = {
-    "Inspect": {
+    "Everyday commands": {
         "list": "List the stored crashes in groups by probable cause, the most severe first.",
         "show": "Show a crash's explanation, group, history, stack and input.",
-        "explain": "Explain why A and B do or do not count as the same crash.",
-        "fingerprint": "Print the fingerprint of the last failure in each FILE.",
+        "minimize": "Reduce a crash's input while it fails in the same way.",
+        "verify": "Replay crashes in fresh processes and update their states.",
+        "keep": "Store crash inputs in the repository as regression tests.",
+        "accept": "Mark a crash as known and tolerated.",
+    },
+    "Share": {
+        "export": "Export crashes as tests or as a report.",
+        "file": "File one GitHub issue for each group of crashes, and keep it up to date.",
+        "import": "Import crashes from other machines or other fuzzers.",
     },
     "Investigate": {
-        "verify": "Replay crashes in fresh processes and update their states.",
-        "minimize": "Reduce a crash's input while it fails in the same way.",
         "bisect": "Find the commit or the releases that introduced and fixed a crash.",
+        "explain": "Explain why A and B do or do not count as the same crash.",
         "group": (
             "Find the lines that only failing inputs execute, to improve the groups of crashes."
         ),
+        "fingerprint": "Print the fingerprint of the last failure in each FILE.",
     },
-    "Decide": {
-        "keep": "Store crash inputs in the repository as regression tests.",
-        "accept": "Mark a crash as known and tolerated.",
+    "Correct the records": {
         "dismiss": "Remove crashes that came from a wrong test.",
         "merge": "Merge crashes that are the same bug into the first one.",
         "split": "Take a crash out of its group, or split a crash that covers two different bugs.",
-    },
-    "Share": {
-        "file": "File one GitHub issue for each group of crashes, and keep it up to date.",
-        "export": "Export crashes as tests or as a report.",
-        "import": "Import crashes from other machines or other fuzzers.",
     },
 }
 """The first sentence of each command's help. Importing them all would make `--help` slow."""

@@ -24,37 +24,37 @@ VERBS = (
 )
 ALIASES = {"cluster": "distributed"}
 SECTIONS = {
-    "Find bugs": {
+    "Everyday commands": {
         "run": "Fuzz Python code, fuzz targets in Rust, C, C++ or Go, servers or clusters.",
-        "diff": "Show the calls that behave differently than in an earlier version.",
         "gate": "Fuzz a code change deterministically, for pull requests.",
+        "diff": "Show the calls that behave differently than in an earlier version.",
         "replay": "Replay a stored crash, input files or folders of inputs in clean processes.",
+        "list": "List what can be fuzzed: your project, and the built-in targets.",
     },
     "Set up": {
+        "suggest": "Suggest functions to fuzz, or properties to write.",
+        "new": "Generate an example target, or an adapter for your code.",
         "init": "Write a GitHub workflow for nightly runs and pull requests.",
         "doctor": "Check that this machine has everything that this project needs.",
-        "list": "List what can be fuzzed: your project, and the built-in targets.",
-        "suggest": "Suggest functions to fuzz, or properties to write.",
-        "new": "Generate a working sample target in your project.",
         "record": "Record a client's traffic as seeds for `fuzz run wire@NAME`.",
         "instrument": "Build a package's C extensions with coverage and AddressSanitizer.",
     },
-    "Look after the search": {
+    "Coverage and corpus": {
         "coverage": "Report the coverage of the corpus, and where the search is stuck.",
         "corpus": "Inspect, minimize and share the corpus.",
         "clean": "Remove old runs, unused environments and temporary files.",
     },
-    "Run at night or on many machines": {
+    "Nightly and distributed runs": {
         "nightly": "Run the jobs that [tool.fuzzfarm.nightly] selects, one after another.",
         "matrix": "List the nightly jobs, so that a CI system can run each on its own machine.",
         "distributed": "Examine the machines of a distributed run.",
     },
-    "Development": {
-        "bench": "Benchmark fuzzfarm itself.",
+    "Test fuzzfarm itself": {
         "faults": (
             "Test whether the checks of each TARGET find the bugs that can be "
             "injected into its reference."
         ),
+        "bench": "Benchmark fuzzfarm itself.",
     },
 }
 """The first sentence of each command's help. Importing them all would make `--help` slow."""

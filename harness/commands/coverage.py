@@ -52,7 +52,9 @@ MAX_FOLDER_NAME = 120
 """The maximum length of the name of an HTML report's folder."""
 
 
-@click.command("coverage", cls=libfuzzer_flags.WithHarnessFlags)
+@click.command(
+    "coverage", cls=libfuzzer_flags.WithHarnessFlags, common="html lcov top minutes json"
+)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
@@ -88,7 +90,7 @@ def command(
     Python the conditions that were reached but never passed. The page of `reports build` shows
     the lists.
 
-    Hypothesis tests also run their explicit examples and a sample of new test cases, and only their
+    Hypothesis tests also run their explicit examples and some new test cases, and only their
     library is measured. Their report adds weak tests, unused modules and parameters, untriggered
     rejections, and the branches that only the ordinary tests or a package run take.
     """

@@ -36,7 +36,9 @@ ACCEPT = "Accept a difference that an earlier run has shown, and do not fuzz. Ca
 EXPORT = "Print a difference of an earlier run as a pytest file, and do not fuzz. Can be repeated."
 
 
-@click.command("diff", cls=GroupedOptions)
+@click.command(
+    "diff", cls=GroupedOptions, common="minutes jobs seed all fail-on accept export json"
+)
 @click.argument("base", required=False, metavar="[BASE]")
 @click.argument("selections", nargs=-1, metavar="[PACKAGE...]")
 @click.option("--minutes", type=MINUTES, help="Search for this many minutes (default: 1).")

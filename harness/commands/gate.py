@@ -79,7 +79,9 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
     return sinks(as_json, junit, _console, is_gate=True)
 
 
-@click.command("gate", cls=libfuzzer_flags.WithoutFlags)
+@click.command(
+    "gate", cls=libfuzzer_flags.WithoutFlags, common="base minutes executions jobs verbose json"
+)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )

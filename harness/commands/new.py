@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 def command(
     name: str, package: str, language: str | None, operation: str | None, code: str | None
 ) -> None:
-    """Generate a working sample target in your project.
+    """Generate an example target, or an adapter for your code.
 
     \b
     Examples:
@@ -56,7 +56,7 @@ def command(
 
     NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
-    Replace the sample code with your own.
+    Replace the example code with your own.
 
     For a kit, or a built-in target such as resp or kv, it writes the outline of an adapter. With
     --language, that is a program, which is also added to pyproject.toml.

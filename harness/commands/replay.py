@@ -62,7 +62,7 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
     return complete(ctx, parameter, incomplete)
 
 
-@click.command("replay", cls=libfuzzer_flags.WithHarnessFlags)
+@click.command("replay", cls=libfuzzer_flags.WithHarnessFlags, common="times verbose json")
 @click.argument(
     "words",
     nargs=-1,

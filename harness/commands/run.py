@@ -52,8 +52,8 @@ FAULT = "Inject the bug NAME into the target's reference implementation, to test
 ALL = "List every crash in the summary, instead of one for each group."
 VERBOSE = "Also print whole values, and each job with its statistics and rejected inputs."
 SAVE = (
-    "Write your function or class to pyproject.toml, with its shape and the features that hold. "
-    "Trying them takes up to a minute more for each subject."
+    "Write your subject to pyproject.toml, with the optional promises that it keeps. Breaking one "
+    "then fails a run. Trying them takes up to a minute more for each subject."
 )
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 

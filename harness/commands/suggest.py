@@ -39,7 +39,7 @@ _OTHER_WAYS: Final = {
     "javascript": "any server in [tool.fuzzfarm.servers]: see `fuzz list api` and `fuzz list wire`",
 }
 BRIEF_LIMIT: Final = 15
-PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hypothesis tests)."
+PYTEST: Final = "With --properties, read the Hypothesis tests in PATH (default: all)."
 
 
 @click.command("suggest")
@@ -48,15 +48,15 @@ PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hy
     "--limit",
     type=click.IntRange(min=1),
     metavar="N",
-    help=f"Suggest at most N functions (default: {LIMIT}, or {BRIEF_LIMIT} in a brief).",
+    help=f"Suggest at most N functions (default: {LIMIT}, or {BRIEF_LIMIT} with --properties).",
 )
 @click.option(
     "--write",
     is_flag=True,
     help="Add the subjects and functions to pyproject.toml, for `fuzz run` and `fuzz gate`.",
 )
-@click.option("--properties", is_flag=True, help="Print a brief for writing Hypothesis tests.")
-@click.option("--base", metavar="REV", help="Narrow the brief to the code changed since REV.")
+@click.option("--properties", is_flag=True, help="Show the code that needs Hypothesis tests.")
+@click.option("--base", metavar="REV", help="With --properties, show only changes since REV.")
 @click.option("--pytest", "suites", multiple=True, metavar="PATH", help=PYTEST)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
@@ -73,7 +73,7 @@ def command(
       fuzz suggest mylib --properties  # show what needs a property
 
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
-    project. The candidates in their source code are imported and called with a few samples, in the
+    project. The candidates in their source code are imported and called with a few inputs, in the
     sandbox and isolated from your servers. Only those that run get a command. Code that almost fits
     a built-in target gets the command that writes an adapter.
 

@@ -10,25 +10,38 @@ import click
 
 SETTINGS: Final = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 """The settings of each program's context, which its subcommands inherit."""
+COMMON: Final = "Common options"
 OPTION_GROUPS: Final = {
+    COMMON: "minutes seconds executions jobs seed save verbose json",
     "Budget": "minutes seconds executions until-plateau jobs scale",
     "Search": "seed seeds engine fault",
     "Functions": "allow only-allow inverse same-as format",
     "Harnesses and tests": "libfuzzer arg pytest",
-    "Output": "verbose all save json junit metrics-port fail-on fail-on-old fail-on-known summary",
+    "Output": "verbose all json junit metrics-port fail-on fail-on-old fail-on-known summary",
     "Environment": "python with home",
     "Distribution": "distribute tls-ca-file tls-cert tls-key insecure-cluster",
     "Safety": "isolated no-sandbox yes root no-detect",
 }
-"""The usual groups. Options that are in none of them come first."""
+"""The usual groups. An option is listed in the first group that has it, or else at the end."""
 
 
 class GroupedOptions(click.Command):
-    """A command whose help lists its options in `groups`: titles, each with names of options."""
+    """A command whose help lists its options in `groups`: titles, each with names of options.
 
-    def __init__(self, *args: Any, groups: Mapping[str, str] = OPTION_GROUPS, **rest: Any) -> None:
+    `common` names the options that most uses of the command need, which come first.
+    """
+
+    def __init__(
+        self,
+        *args: Any,
+        common: str = OPTION_GROUPS[COMMON],
+        groups: Mapping[str, str] = OPTION_GROUPS,
+        **rest: Any,
+    ) -> None:
         super().__init__(*args, **rest)
-        self._groups = groups
+        self._groups = {COMMON: common} | {
+            title: it for title, it in groups.items() if title != COMMON
+        }
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each group."""
@@ -36,9 +49,8 @@ class GroupedOptions(click.Command):
         rows = {
             max(it.opts, key=len)[2:]: row for it in options if (row := it.get_help_record(ctx))
         }
-        _write(
-            formatter, rows, {title: it.split() for title, it in self._groups.items()}, "Options"
-        )
+        groups = {title: names.split() for title, names in self._groups.items()}
+        _write(formatter, rows, groups, "Other options")
 
 
 class GroupedCommands(click.Group):
@@ -73,12 +85,10 @@ def _write(
     groups: Mapping[str, Collection[str]],
     other_title: str,
 ) -> None:
-    grouped = {name for names in groups.values() for name in names}
-    others = [name for name in rows if name not in grouped]
-    width = max((len(term) for term, _ in rows.values()), default=0)
-    for title, names in {other_title: others, **groups}.items():
-        if listed := [
-            (rows[it][0].ljust(min(width, 24)), rows[it][1]) for it in names if it in rows
-        ]:
+    width = min(max((len(term) for term, _ in rows.values()), default=0), 24)
+    remaining = dict(rows)
+    for title, names in {**groups, other_title: rows}.items():
+        own = [remaining.pop(name) for name in names if name in remaining]
+        if listed := [(term.ljust(width), text) for term, text in own]:
             with formatter.section(title):
                 formatter.write_dl(listed, col_max=24)

@@ -41,7 +41,7 @@ LEAST: Final = 0.2
 """Fraction of its budget that a fuzzing job gets even when time is short, so every target runs."""
 
 
-@click.command("nightly", cls=GroupedOptions)
+@click.command("nightly", cls=GroupedOptions, common="list job scale summary")
 @click.option(
     "--job", "names", multiple=True, metavar="NAME", help="Run only this job. Can be repeated."
 )

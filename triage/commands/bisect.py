@@ -16,6 +16,7 @@ from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.revisions.attempts import VersionVerdict
+from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -39,7 +40,7 @@ class _Options:
     as_json: bool
 
 
-@click.command("bisect")
+@click.command("bisect", cls=GroupedOptions, common="good bad git seconds json", groups={})
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
 @click.option(
     "--git",

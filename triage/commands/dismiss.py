@@ -41,8 +41,8 @@ def command(crash_ids: tuple[str, ...], everywhere: bool, home: pathlib.Path | N
       triage dismiss crash-123               # after correcting the test
       triage dismiss crash-123 --everywhere  # also in other state directories
 
-    Narrowing a strategy never fixes a crash, because replays use the stored arguments. Unlike an
-    accepted crash, a dismissed one counts as new if it happens again.
+    Narrowing a Hypothesis strategy never fixes a crash, because replays use the stored arguments.
+    Unlike an accepted crash, a dismissed one counts as new if it happens again.
     """
     store = find_home(home or default_root())
     chosen = {crash.id: crash for crash in (crashes.load(store, name) for name in crash_ids)}

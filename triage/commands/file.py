@@ -71,10 +71,10 @@ class FilingRequest:
 @click.command(
     "file",
     cls=GroupedOptions,
+    common="repo all-new show yes limit json",
     groups={
-        "Issues": "all-new separately limit cap close-after all-jobs-in",
-        "GitHub": "repo api timeout pace",
-        "Safety": "show yes private-ok",
+        "Issues": "separately cap close-after all-jobs-in private-ok",
+        "GitHub": "api timeout pace seconds",
     },
 )
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)

@@ -43,8 +43,8 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
       triage keep crash-123            # keep one input
       triage keep crash-123 crash-456  # keep several
 
-    Every later run of the crash's check replays the input first, on any subject. The contract test
-    also replays it. The input of a harness or function is replayed only on that one.
+    Every later run of the crash's check replays the input first, on any subject. So does the test
+    that `fuzz new` writes. The input of a harness or function is replayed only on that one.
     """
     store = find_home(home or default_root())
     chosen = [crashes.load(store, item) for item in crash_ids]

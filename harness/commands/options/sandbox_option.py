@@ -7,7 +7,7 @@ import click
 from fuzzfarm.harness.jobs import confinement
 
 HELP = "Disable the sandbox, so that the code under test can change any file and use the network."
-YES = "Allow writes to servers that you started yourself, also by an application in process."
+YES = "Let checks and your application write to servers that you started yourself."
 
 
 def _apply(context: click.Context, _option: click.Parameter, disabled: bool) -> None:
