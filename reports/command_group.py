@@ -57,7 +57,7 @@ def reports() -> None:
     help="Write the report in this format.",
 )
 @click.option("--output", type=pathlib.Path, help="Write to this file instead of stdout.")
-@click.option("--public", is_flag=True, help="Leave sensitive crashes out of the HTML report.")
+@click.option("--public", is_flag=True, help="Leave possible security bugs out of the HTML report.")
 def build(
     run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:

@@ -90,6 +90,8 @@ class LoggedRun:
     """The number of times that each notice was reported."""
     comparisons: list[str] = dataclasses.field(default_factory=list)
     """The lines about a gate's comparison of the user's subjects with the base."""
+    promises: dict[str, ContractChecked] = dataclasses.field(default_factory=dict)
+    """The promises that each of the user's subjects keeps, by the subject's name."""
     differences: list[DifferenceFound] = dataclasses.field(default_factory=list)
     compared: DiffFinished | None = None
     """The results of `fuzz diff`."""
@@ -176,8 +178,7 @@ def _apply_to_part(run: LoggedRun, entry: Envelope) -> None:
             run.differences.append(event)
         case ContractChecked():
             run.comparisons += contract_lines.comparison(event)
-            for line in contract_lines.changes(event):
-                _notice(run, entry.job, line)
+            run.promises[event.subject] = event
         case Accounted():
             run.items = event.items
         case DiffFinished():

@@ -21,6 +21,7 @@ from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.revisions.diff import report as diff_report
+from fuzzfarm.reports import promises
 from fuzzfarm.reports.changes import layout as changes_layout
 from fuzzfarm.reports.changes.nights import finished_lanes
 from fuzzfarm.reports.changes.records import NightChanges
@@ -45,8 +46,7 @@ def markdown(
     """
     lines = [f"# Run {inline(run.name)}", ""]
     if changes is not None:
-        count = len(changes.night.runs)
-        scope = f" in the {count} runs of this night" if count > 1 else ""
+        scope = f" {changes_layout.scope(changes.night)}" if len(changes.night.runs) > 1 else ""
         lines += [f"## What changed{scope}", "", changes_layout.markdown(changes, home_option)]
         lines += ["", "## This run", ""]
     return "\n".join([*lines, *_lines(run, stored, home_option, groups)]) + "\n"
@@ -62,6 +62,8 @@ def _lines(
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
     yield from ("", "## Crashes", "", *_crashes(run, stored, home_option, groups))
+    if run.promises:
+        yield from ("", "## Promises", "", promises.EXPLANATION, *_promises(run))
     if run.comparisons:
         yield from ("", "## Compared with the base", "", fence("\n".join(run.comparisons)))
     if run.compared is not None:
@@ -85,6 +87,13 @@ def _lines(
             yield f"- {inline(with_short_names(text))}" + (f" ({count} times)" if count > 1 else "")
         if len(run.notices) > NOTICES_SHOWN:
             yield f"- and {len(run.notices) - NOTICES_SHOWN} others"
+
+
+def _promises(run: LoggedRun) -> Iterator[str]:
+    for name, subject in run.promises.items():
+        yield from ("", f"### {code(short_form(name))}", "")
+        for label, text, remark in promises.rows(subject):
+            yield f"- {label}: {code(text)}" + (f"; {inline(remark)}" if remark else "")
 
 
 def _limits(started: RunStarted) -> Iterator[str]:
@@ -114,7 +123,7 @@ def _summary(run: LoggedRun) -> Iterator[str]:
         counts = [f"{len(run.crashes)} so far"]
     else:
         done = run.finished
-        how = inline(done.reason)
+        how = inline(changes_layout.STOP_REASONS.get(done.reason, done.reason))
         yield f"- Ended: {how}, after {run.wall_s:.1f} s, exit code {done.exit_code}"
         counts = [
             f"{len(done.new_crashes)} new",
@@ -131,8 +140,8 @@ def _jobs(run: LoggedRun) -> Iterator[str]:
         yield "The event log lists no jobs."
         return
     yield (
-        "| job | version | share of time | active (s) | executions | per second | edges "
-        "| features | corpus | crashes | slowest input (s) "
+        "| job | version | share of time | active (s) | executions | per second | branches "
+        "| coverage features | corpus | crashes | slowest input (s) "
         "| last new branch | chance of a new branch |"
     )
     yield "|---|---|" + "--:|" * 11
@@ -247,13 +256,14 @@ def _crash(
     former: Mapping[str, list[str]],
 ) -> Iterator[str]:
     jobs = run.crash_jobs
+    kind = "failed check" if found.kind == "oracle" else inline(found.kind)
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
     is_encoded = finding.reproducer.is_encoded if finding else found.has_choices
     size = "" if is_encoded else f"{found.size_bytes} bytes, "
     yield f"- **{inline(finding.title if finding else found.title)}**  "
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
-        f"{inline(found.kind)}, {size}"
+        f"{kind}, {size}"
         f"in {', '.join(code(full_name(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
     if finding is None and found.doubt:

@@ -95,11 +95,13 @@ def by_night(
             continue
         jobs = set(map(full_name, night.jobs))
         for job in sorted(before - jobs):
-            current.not_tested.setdefault(job, "ran in the previous night, but not in this one")
+            current.not_tested.setdefault(job, "ran earlier, but has not run again")
         before = jobs
     if tonight.missing:
-        open_bugs = changes[-1].open_bugs if changes else 0
-        return [NightChanges(Night([]), open_bugs=open_bugs, not_tested={**tonight.missing})]
+        empty = NightChanges(Night([]), not_tested={**tonight.missing})
+        if changes:
+            empty.open_bugs, empty.open_crashes = changes[-1].open_bugs, changes[-1].open_crashes
+        return [empty]
     return [] if tonight.runs else changes
 
 
@@ -157,8 +159,9 @@ def _add_group(
             is_open = is_open | after
             if was_open and not any(map(is_open.get, likely)):
                 night.fixed_since += 1
-        if any(map(is_open.get, likely)):
+        if open_crashes := [*filter(is_open.get, likely)]:
             night.open_bugs += 1
+            night.open_crashes += len(open_crashes)
 
 
 def _group_changes(

@@ -7,30 +7,37 @@ import shlex
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import fitting, trends
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.reports.changes.nights import Night
 from fuzzfarm.reports.changes.records import BugChange, ChangeKind, JobTrend, NightChanges
 from fuzzfarm.targets.discovery.own_code import named_in, short_form, with_short_names
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.markup import code, inline
-from fuzzfarm.triage.text import safe
+from fuzzfarm.triage.text import moment, safe
 
 MOST_LINES: Final = 8
 """The number of changes of one kind that get a line each."""
 MOST_NAMES: Final = 3
 MOST_CHARACTERS: Final = 200
 _NOUNS: Final = {
-    ChangeKind.NEW: ("new bug", "new bugs"),
+    ChangeKind.NEW: ("new crash", "new crashes"),
     ChangeKind.PRIVATE: ("new private crash", "new private crashes"),
-    ChangeKind.RETURNED: ("bug returned", "bugs returned"),
-    ChangeKind.COLLAPSED: ("job collapsed", "jobs collapsed"),
-    ChangeKind.NOT_TESTED: ("job not tested", "jobs not tested"),
-    ChangeKind.JOINED: ("known bug with a new crash", "known bugs with new crashes"),
+    ChangeKind.RETURNED: ("regressed crash", "regressed crashes"),
     ChangeKind.POSSIBLE: ("new possible bug", "new possible bugs"),
-    ChangeKind.FLAKY: ("new flaky failure", "new flaky failures"),
-    ChangeKind.FIXED: ("bug fixed", "bugs fixed"),
+    ChangeKind.FLAKY: ("new flaky crash", "new flaky crashes"),
+    ChangeKind.FIXED: ("fixed crash", "fixed crashes"),
 }
+STOP_REASONS: Final[dict[str, str]] = {
+    StopReason.BUDGET: "time budget used up",
+    StopReason.EXECUTIONS: "execution limit reached",
+    StopReason.REPLAYED: "all inputs replayed",
+    StopReason.PLATEAU: "nothing new was found for a while",
+    StopReason.NOTHING_LEFT: "no job could run any further",
+}
+"""The words for the reasons whose names do not explain themselves."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -45,19 +52,22 @@ class ChangeLine:
     command: str = ""
 
 
+def scope(night: Night) -> str:
+    """Return the words for the runs that the changes cover."""
+    runs = f"{len(night.runs):,} runs since" if len(night.runs) > 1 else "run of"
+    return f"in the {runs} {moment(night.start_s)}"
+
+
 def headline(changes: NightChanges) -> str:
-    """Return one line that counts the changes, the open bugs and the new branches."""
-    counts = {kind: len(changes.of_kind(kind)) for kind in ChangeKind}
-    counts |= {
-        ChangeKind.COLLAPSED: len(changes.collapsed),
-        ChangeKind.NOT_TESTED: len(changes.not_tested),
-    }
-    news = [_count_of(changes, kind, count) for kind, count in counts.items() if count]
-    totals = [counted(changes.open_bugs, "open bug")]
+    """Return one line that counts the changes, the open crashes and the new branches."""
+    news = [text for kind in ChangeKind if (text := _count_of(changes, kind))]
+    totals = [_crashes(changes.open_crashes, changes.open_bugs, "open crash", "open crashes")]
     if changes.private_crashes:
         totals.append(counted(changes.private_crashes, "private crash", "es"))
     if changes.new_edges is not None:
-        totals.append(counted(changes.new_edges, "new branch", "es"))
+        has_first_runs = any(job.edges and job.new_edges is None for job in changes.trends)
+        jobs = " in the jobs that had run before" if has_first_runs else ""
+        totals.append(counted(changes.new_edges, "new branch", "es") + jobs)
     # A known crash can fail a run, and so can one that this report must not show.
     failed = sum(bool(run.finished and run.finished.exit_code) for run in changes.night.runs)
     if failed and not news:
@@ -65,12 +75,26 @@ def headline(changes: NightChanges) -> str:
     return f"{', '.join(news) or 'Nothing changed'}; {', '.join(totals)}."
 
 
-def _count_of(changes: NightChanges, kind: ChangeKind, count: int) -> str:
-    """Return a number of changes with the noun for what it counts."""
-    if kind == ChangeKind.NOT_TESTED and not changes.lacks_only_jobs:
-        return f"{counted(count, 'item')} not tested"
-    singular, plural = _NOUNS[kind]
-    return f"{count:,} {plural if count > 1 else singular}"
+def _count_of(changes: NightChanges, kind: ChangeKind) -> str:
+    """Return the number of changes of one kind with its noun, or "" if there is none."""
+    if kind == ChangeKind.COLLAPSED and changes.collapsed:
+        return f"{counted(len(changes.collapsed), 'job')} lost coverage or speed"
+    if kind == ChangeKind.NOT_TESTED and changes.not_tested:
+        noun = "job" if changes.lacks_only_jobs else "item"
+        return f"{counted(len(changes.not_tested), noun)} not tested"
+    groups = changes.of_kind(kind)
+    if not groups:
+        return ""
+    count = sum(len(group.crashes) for group in groups)
+    if kind == ChangeKind.JOINED:
+        return f"{counted(count, 'new crash', 'es')} in {counted(len(groups), 'known group')}"
+    return _crashes(count, len(groups), *_NOUNS[kind])
+
+
+def _crashes(count: int, groups: int, singular: str, plural: str) -> str:
+    """Return a number of crashes, and that of their groups if it differs."""
+    text = f"{count:,} {singular if count == 1 else plural}"
+    return text if count == groups else f"{text} in {counted(groups, 'group')}"
 
 
 def lines(changes: NightChanges, home_option: str = "") -> Iterator[ChangeLine]:
@@ -109,7 +133,7 @@ def coverage_command(job: str, home_option: str) -> str:
 def _of_bug(bug: BugChange) -> ChangeLine:
     remark = ""
     if bug.kind == ChangeKind.JOINED:
-        remark = f"{counted(len(bug.crashes), 'new crash', 'es')} of the known bug {bug.known}"
+        remark = f"{counted(len(bug.crashes), 'new crash', 'es')} in the group of {bug.known}"
     elif len(bug.crashes) > 1:
         remark = f"a group of {len(bug.crashes):,} crashes"
     return ChangeLine(bug.kind, _cut(bug.title), full_name(bug.job), bug.crashes[0], remark)

@@ -1,4 +1,8 @@
-"""Divides runs into nights. A night is one round of the jobs, whatever the dates of its runs."""
+"""Divides runs into nights. A night is one round of the jobs, whatever the dates of its runs.
+
+An event log does not record whether a schedule or a person started its run. Reports therefore never
+print the word "night": they give the number of runs and the time at which these began.
+"""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ class ChangeKind(enum.StrEnum):
 
     NEW = "new"
     PRIVATE = "private"
-    RETURNED = "returned"
+    RETURNED = "regressed"
     COLLAPSED = "collapsed"
     NOT_TESTED = "not tested"
     JOINED = "new crash"
@@ -45,6 +45,14 @@ class JobTrend:
     edges: int
     trend: Trend
 
+    @property
+    def new_edges(self) -> int | None:
+        """The branches beyond those of earlier runs, or None if there is nothing to compare.
+
+        The branches of a first run do not count, because they would dwarf all later discoveries.
+        """
+        return self.trend["new_edges"] if self.edges and self.trend["earlier_runs"] else None
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tonight:
@@ -63,6 +71,8 @@ class NightChanges:
     bugs: list[BugChange] = dataclasses.field(default_factory=list)
     open_bugs: int = 0
     """The number of open groups after the night, without accepted and merely possible bugs."""
+    open_crashes: int = 0
+    """The number of open crashes in those groups."""
     fixed_since: int = 0
     """The groups that failed in the latest night, but that `open_bugs` lacks after a later fix."""
     private_crashes: int = 0
@@ -85,8 +95,8 @@ class NightChanges:
 
     @property
     def new_edges(self) -> int | None:
-        """The branches beyond those of earlier runs, or None if no job has counted them."""
-        counts = [job.trend["new_edges"] for job in self.trends if job.edges]
+        """The new branches of all jobs, or None if no job can be compared with an earlier run."""
+        counts = [job.new_edges for job in self.trends if job.new_edges is not None]
         return sum(counts) if counts else None
 
     def of_kind(self, kind: ChangeKind) -> list[BugChange]:

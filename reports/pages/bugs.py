@@ -11,9 +11,9 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.engines.reproducers import Role
+from fuzzfarm.harness.engines.reproducers import CONTINUED, Role
 from fuzzfarm.harness.events.events import CrashesGrouped
-from fuzzfarm.harness.events.finding import Certainty
+from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.fingerprint import parts
 from fuzzfarm.harness.failures.fingerprint_line import FingerprintParts
@@ -44,8 +44,9 @@ MOST_STEPS: Final = 60
 MOST_REPORTS: Final = 8
 MOST_SCRIPT: Final = 8000
 """The most characters of a reproducer that is offered for copying."""
-_LAST_LINES: Final = 2
-"""The lines of a session that its row shows: the last call and its outcome."""
+_ROW_LINES: Final = 12
+"""The most lines of a session that its row shows before the last statement."""
+_IMPORT: Final = re.compile(r"(from|import) ")
 _ROW: Final = layout.LineLimits(steps=6, message=0, value=140, command=600)
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
@@ -94,6 +95,7 @@ class Bug:
         if self.finding.certainty == Certainty.POSSIBLE and self.state in (*_OPEN, "flaky"):
             self.state = "possible"
         self.rank = URGENCY.index(_OPEN[0] if self.state in _OPEN else self.state)
+        self.is_open = self.state not in ("possible", "accepted", "allowed", "fixed")
         self.evidence = self.example.failure.evidence
         """The schedule, the operations and the logs of a real cluster."""
 
@@ -110,8 +112,8 @@ class Bug:
     @property
     def reproducer(self) -> list[str]:
         """The lines of the reproducer for the table."""
-        if self.finding.reproducer.is_session:  # its imports and its set-up would fill the row
-            lines = layout.reproducer_lines(self.finding, _ROW)[-_LAST_LINES:]
+        if self.finding.reproducer.is_session:
+            lines = _excerpt(self.finding)
             if self.finding.expected:
                 lines.append(fitting.cut(f"expected: {self.finding.expected}", _ROW.value))
             return lines
@@ -186,6 +188,26 @@ class Bug:
     def nodes(self) -> list[str]:
         """The names of the nodes that get a column in the timeline."""
         return sorted({node for moment in self.timeline for node in moment.nodes})[:10]
+
+
+def _excerpt(finding: Finding) -> list[str]:
+    """Return the last whole statements of a session that fit in a row, without the imports.
+
+    The last statement alone is not enough, because it may only inspect the result of the call.
+    """
+    statements: list[list[str]] = []
+    texts = layout.reproducer_lines(finding, _ROW)
+    for line, text in zip(finding.reproducer.lines, texts, strict=False):
+        if statements and (line.label == CONTINUED or line.role is Role.OUTCOME):
+            statements[-1] += [text] if line.text else []
+        elif not _IMPORT.match(line.text):
+            statements.append([text])
+    earlier: list[str] = []
+    for statement in reversed(statements[:-1]):
+        if len(earlier) + len(statement) > _ROW_LINES:
+            return ["(open the row for the set-up)", *earlier, *statements[-1]]
+        earlier[:0] = statement
+    return [text for statement in statements for text in statement]
 
 
 def seen_s(crashes: Sequence[Crash]) -> tuple[float, float]:

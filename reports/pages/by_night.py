@@ -49,8 +49,8 @@ class Series:
         totals = []
         for at, night in enumerate(self.nights):
             # A job that ends as another begins was probably renamed, and must not count twice.
-            has_new_job = bool(night.keys() - known.keys())
-            oldest = at if has_new_job else at - CARRIED_NIGHTS
+            is_renamed = bool(night.keys() - known.keys()) and len(night) >= len(known)
+            oldest = at if is_renamed else at - CARRIED_NIGHTS
             known = {job: edges for job, edges in known.items() if last_night[job] >= oldest}
             known |= {job: point.edges or 0 for job, point in night.items()}
             totals.append(sum(known.values()) or None)
@@ -62,7 +62,7 @@ class Series:
 
 
 def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: float) -> Series:
-    """Return the latest full nights, from the jobs' histories and from the logs of other runs."""
+    """Return the latest nights, from the jobs' histories and from the logs of other runs."""
     runs = {run.name: run for night in logged for run in night.runs}
     points = collections.defaultdict[str, dict[str, NightPoint]](dict)
     for run in runs.values():
@@ -90,7 +90,8 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
                 unlogged.setdefault(entry.run, outline).jobs[job] = LoggedJob(job)
     tonight = {run.name for night in logged[-1:] for run in night.runs}
     nights = divided((runs | unlogged).values(), tonight)
-    nights = [night for night in nights if not night.is_partial][-MOST_NIGHTS:]
+    # The headline is about the latest night, so the charts have it even if it is partial.
+    nights = [it for it in nights if not it.is_partial or it is nights[-1]][-MOST_NIGHTS:]
     merged = [
         {job: point for run in night.runs for job, point in points[run.name].items()}
         for night in nights
@@ -101,26 +102,23 @@ def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: f
 def overview(nights: Sequence[NightChanges], jobs: Series) -> Iterator[tuple[str, Markup]]:
     """Yield the caption and SVG of each chart about the whole project."""
     labels = _labels([changes.night for changes in nights])
-    if len(nights) > 1:
-        caption = "Open bugs, by night"
-        open_bugs = [changes.open_in_night for changes in nights]
-        yield caption, charts.lines(labels, [open_bugs], caption)
-    yield from _chart("Branches of all jobs together, by night", jobs.labels, [jobs.total_edges()])
-    # All branches of a job's first run are new, and would dwarf the later discoveries.
-    new = [
-        sum(job.trend["new_edges"] for job in changes.trends if job.trend["earlier_runs"])
-        for changes in nights
-    ]
-    if len(nights) > 1 and any(new):
-        caption = "New branches after a job's first run, by night"
-        yield caption, charts.columns(labels, {"new": new}, caption)
+    groups = [changes.open_in_night for changes in nights]
+    if charts.has_course(groups):
+        # The line must end at the headline's number, which includes the fixes since the last run.
+        now = {"now": nights[-1].open_bugs} if nights[-1].fixed_since else {}
+        yield from _chart("Open groups of crashes", [*labels, *now], [[*groups, *now.values()]])
+    yield from _chart("Branches, summed over the recent jobs", jobs.labels, [jobs.total_edges()])
+    new = [changes.new_edges for changes in nights]
+    if charts.has_course(new):
+        caption = "New branches"
+        yield caption, charts.columns(labels, {"new": [count or 0 for count in new]}, caption)
 
 
 def of_jobs(names: Sequence[str], jobs: Series) -> Iterator[tuple[str, Markup]]:
     """Yield the caption and SVG of each chart that has a line for each of these jobs."""
-    yield from _chart("Branches, by night", jobs.labels, [*map(jobs.edges, names)])
+    yield from _chart("Branches, from run to run", jobs.labels, [*map(jobs.edges, names)])
     yield from _chart(
-        "Executions per CPU second, by night", jobs.labels, [*map(jobs.speeds, names)]
+        "Executions per CPU second, from run to run", jobs.labels, [*map(jobs.speeds, names)]
     )
 
 
@@ -129,9 +127,8 @@ def history(nights: Sequence[NightChanges]) -> Iterator[tuple[str, Markup]]:
     labels = _labels([changes.night for changes in nights])
     bugs = {str(kind): [len(changes.of_kind(kind)) for changes in nights] for kind in COUNTED}
     work = {"executions": [changes.night.executions for changes in nights]}
-    for subject, parts in (("New, returned and fixed bugs", bugs), ("Executions", work)):
-        if len(nights) > 1 and any(map(any, parts.values())):
-            caption = f"{subject}, by night"
+    for caption, parts in (("New, regressed and fixed groups", bugs), ("Executions", work)):
+        if len(nights) >= charts.LEAST_POINTS and any(map(any, parts.values())):
             yield caption, charts.columns(labels, parts, f"{caption}; the table shows the values")
 
 

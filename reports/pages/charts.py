@@ -17,6 +17,8 @@ sys.meta_path[:] = [finder for finder in sys.meta_path if type(finder).__module_
 Points = Sequence[tuple[float, float]]
 Values = Sequence[float | None]
 """One value for each night, or None for a night without data."""
+LEAST_POINTS: Final = 3
+"""The fewest values that get a chart. The tables have the values in any case."""
 _PLAIN: Final[dict[str, Any]] = {
     **{"js": [], "css": [], "show_legend": False, "truncate_label": -1},
     **{"width": 360, "height": 190, "margin": 6, "margin_right": 16},
@@ -74,7 +76,7 @@ def lines(labels: Sequence[str], series: Sequence[Values], alt_text: str) -> Mar
 
 def has_course(values: Values) -> bool:
     """Return whether there are enough values for a line, and not only zeros."""
-    return any(values) and sum(value is not None for value in values) > 1
+    return any(values) and sum(value is not None for value in values) >= LEAST_POINTS
 
 
 def sparkline(values: Values) -> Markup:
@@ -86,7 +88,7 @@ def sparkline(values: Values) -> Markup:
     points = " ".join(f"{at * step:.0f},{19 - 18 * value / top:.1f}" for at, value in known.items())
     return Markup(
         '<svg class="spark" viewBox="0 0 90 20" role="img">'
-        '<title>The latest nights: {}</title><polyline points="{}"/></svg>'
+        '<title>The latest values: {}</title><polyline points="{}"/></svg>'
     ).format(", ".join(f"{value:.0f}" for value in [*known.values()][-10:]), points)
 
 

@@ -24,11 +24,12 @@ from fuzzfarm.harness.corpora import history_files
 from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.measurement.blockers.results import Measurement
-from fuzzfarm.harness.output import trends
+from fuzzfarm.harness.output import outlook, trends
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.reports import promises
 from fuzzfarm.reports.changes import comparing, layout
 from fuzzfarm.reports.changes.records import ChangeKind, NightChanges, Tonight
 from fuzzfarm.reports.fold import LoggedRun
@@ -84,6 +85,7 @@ _TEMPLATES.filters.update(cut=cut, moment=moment, place=place, preview=preview, 
 _TEMPLATES.filters.update(short_form=short_form, with_short_names=with_short_names, whole=whole)
 _TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="{:.0%}".format)
 _TEMPLATES.filters.update(sparkline=charts.sparkline, coverage_command=layout.coverage_command)
+_TEMPLATES.filters.update(duration=outlook.duration, promise_rows=promises.rows)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -249,6 +251,9 @@ class Page:
             "counted_kinds": by_night.COUNTED,
             "history": [*by_night.history(nights)],
             "runs": self._runs,
+            "stop_reasons": layout.STOP_REASONS,
+            "subjects": {name: it for run in self._runs for name, it in run.promises.items()},
+            "about_promises": promises.EXPLANATION,
             "has_only_clusters": {end.unit for end in ends if end} == {"schedule"},
             "has_only_programs": bool(names) and all(_PROGRAM in name for name in names),
             "measurements": [(it, self._discloses(it)) for it in self._facts.measurements()],
@@ -261,21 +266,22 @@ class Page:
     def summary(self) -> Markup:
         """Render the top of the page: the changes, the totals and the unreadable files."""
         changes = self._nights[-1] if self._nights else None
-        firsts = [bug for bug, _ in self._drawn][: self._group_count]
+        open_groups = [group.first for bug, group in self._drawn if bug.is_open]
         totals = [job.totals for run in self._runs for job in run.jobs.values() if job.totals]
         return _rendered(
             "summary.html",
-            night=changes and changes.night,
+            scope=layout.scope(changes.night) if changes and changes.night.runs else "",
             headline=changes and layout.headline(changes),
             lines=[*layout.lines(changes, self._wanted.option)] if changes else [],
             overview=self._overview,
             saturated=sum(bool(one.saturation) for one in self._jobs),
-            states=collections.Counter(bug.state for bug in firsts),
+            states=collections.Counter(bug.state for bug in self._bugs),
+            open_groups=open_groups,
             executions=sum(it.executions for it in totals),
             runs=self._runs,
             refused=sum(bool(one.job.refused or one.job.not_tested) for one in self._jobs),
             withheld=self._withheld,
-            crashes=len(self._bugs),
+            wanted=self._wanted,
             problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
         )
 

@@ -18,6 +18,7 @@ from fuzzfarm.harness.output.crash_description import failing_cases, has_choices
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.reports.changes.nights import finished_lanes, without_lane
+from fuzzfarm.reports.changes.records import JobTrend
 from fuzzfarm.reports.fold import LoggedJob, LoggedRun
 from fuzzfarm.reports.pages import by_night, charts
 from fuzzfarm.reports.pages.facts import Curve, PageFacts
@@ -25,6 +26,8 @@ from fuzzfarm.targets.discovery.registry import Registry
 
 COLOURS: Final = 8
 """Maximum number of lines in a target's charts. The jobs that ran longest are drawn."""
+LEAST_EXECUTIONS: Final = 200
+"""The fewest executions of a job whose progress gets a line in a chart."""
 _AXES: Final = {
     "Branches covered, by seconds of fuzzing": ("active_s", "edges"),
     "Coverage features, by executions": ("executions", "features"),
@@ -67,6 +70,11 @@ class Latest:
         return self.earlier_edges
 
     @property
+    def new_edges(self) -> int | None:
+        """The new branches as the headline counts them, or None if it does not count this job."""
+        return JobTrend(self.check, self.edges, self.trend).new_edges if self.trend else None
+
+    @property
     def collapse(self) -> str:
         """The loss of coverage or speed as text, or ""."""
         return trends.collapse(self.trend, self.edges) if self.trend else ""
@@ -89,7 +97,15 @@ class Latest:
     @property
     def chance(self) -> str:
         """The chance that more fuzzing reaches a new branch, as text."""
-        return outlook.chance(self.job.finished) if self.job.finished else "not finished"
+        if self.job.finished is None:
+            return "not finished"
+        return "unknown" if self.no_estimate else outlook.chance(self.job.finished)
+
+    @property
+    def no_estimate(self) -> str:
+        """The reason why that chance is unknown, or ""."""
+        end = self.job.finished
+        return end.no_estimate if end and end.chance_new_branch is None else ""
 
     @property
     def plateau(self) -> str:
@@ -134,7 +150,11 @@ def figures(
     jobs = jobs[:COLOURS]
     yield from by_night.of_jobs([one.job.name for one in jobs], series)
     curves = [facts.curves(one.run).get(one.job.name, Curve()) for one in jobs]
-    known = [one.known_edges for one in jobs]
+    # An empty curve keeps its place, which decides the colours.
+    curves = [curve if _is_long(curve) else Curve() for curve in curves]
+    known = [one.known_edges if it.points else 0 for one, it in zip(jobs, curves, strict=True)]
+    if any(known):  # a first run has no new branches
+        curves = [it if start else Curve() for it, start in zip(curves, known, strict=True)]
     # A later run starts by reloading its corpus, which would look like growth.
     for caption, fields in (_LATER_AXES if any(known) else _AXES).items():
         lines = [
@@ -146,6 +166,12 @@ def figures(
         if any(height for line in lines for _, height in line):
             alt_text = f"{caption}; the table shows the final values"
             yield caption, charts.curves(lines, marks, alt_text, by_powers="executions" in fields)
+
+
+def _is_long(curve: Curve) -> bool:
+    """Return whether a job has run long enough for a line to show more than its row does."""
+    counts = {point.executions for point in curve.points if point.executions}
+    return len(counts) >= charts.LEAST_POINTS and max(counts) >= LEAST_EXECUTIONS
 
 
 def suites(

@@ -69,7 +69,7 @@ def test_a_crash_that_occurs_once_is_minimized(hunt, tmp_path):
     assert "echo d3Jvbmc= | base64 -d" in hunt.summary
     assert re.search(r"input.*wrong", hunt.summary)
     assert "many words" not in hunt.summary
-    assert hunt.summary.splitlines()[2].startswith("**1 new bug; 1 open bug")
+    assert hunt.summary.splitlines()[2].startswith("**1 new crash; 1 open crash")
     exports = [(hunt.farm / f"reports/crashes.{form}").read_text() for form in ("sarif", "md")]
     for text in (hunt.summary, *exports):
         assert ("fuzz replay" in text, str(hunt.folder) in text) == (True, False)
@@ -177,7 +177,7 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
     assert f"| {name} | FAILED" in merge.summary
     assert ("the input `jobs`" in merge.summary) == has_advice
     news = merge.summary.splitlines()[2]
-    assert news.startswith("**1 new bug, 1 job not tested;" if jobs else "**1 new bug;")
+    assert news.startswith("**1 new crash, 1 job not tested;" if jobs else "**1 new crash;")
     assert "an ordinary bug" in (merge.farm / "reports/crashes.sarif").read_text()
     junit = (merge.farm / "reports/junit.xml").read_text()
     assert (junit.count("<failure"), junit.count("<error")) == (1, 1 if jobs else 0)
@@ -256,8 +256,8 @@ def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hun
     (project / "words.py").write_text(WORDS)
     back = start(project, tmp_path / "back", recovered, **inputs)
     assert verdict(back) == ("1", "restored", ["regressed"])
-    assert "**1 bug fixed; 0 open bugs" in recovered.summary
-    assert "**1 bug returned; 1 open bug" in back.summary
+    assert "**1 fixed crash; 0 open crashes" in recovered.summary
+    assert "**1 regressed crash; 1 open crash" in back.summary
 
 
 @pytest.mark.integration

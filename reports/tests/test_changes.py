@@ -99,13 +99,13 @@ def test_each_change_of_a_bug_is_reported_once(home, hours):
         names.append(run(home, night * hours, *[found(crash)] * fails, **ending))
         headlines.append(news(home).splitlines()[0])
     assert headlines == [
-        "1 new bug; 1 open bug.",
-        "Nothing changed; 1 open bug.",
-        "1 bug fixed; 0 open bugs.",
-        "Nothing changed; 0 open bugs.",
-        "1 bug returned; 1 open bug.",
-        "Nothing changed; 1 open bug.",
-        "1 bug fixed; 0 open bugs.",
+        "1 new crash; 1 open crash.",
+        "Nothing changed; 1 open crash.",
+        "1 fixed crash; 0 open crashes.",
+        "Nothing changed; 0 open crashes.",
+        "1 regressed crash; 1 open crash.",
+        "Nothing changed; 1 open crash.",
+        "1 fixed crash; 0 open crashes.",
     ]
     assert [news(home, name).splitlines()[0] for name in names] == headlines
 
@@ -117,37 +117,41 @@ def test_fixes_that_no_event_log_has(home):
         homes.replayed(home, crash, at(12), "2.0", fails=False)
     homes.replayed(home, returns, at(24) + 1, "3.0", fails=True)
     names.append(run(home, 24, found(returns), regressed_crashes=(returns.id,)))
-    assert news(home).startswith("1 bug returned, 1 bug fixed; 1 open bug.")
+    assert news(home).startswith("1 regressed crash, 1 fixed crash; 1 open crash.")
     homes.replayed(home, stays, at(48) + 1, "4.0", fails=False)
     run(home, 48, found(returns), regressed_crashes=(returns.id,))
-    assert news(home) == "Nothing changed; 1 open bug."
+    assert news(home) == "Nothing changed; 1 open crash."
     for name in names:
         shutil.rmtree(home.run(name))
-    assert news(home) == "Nothing changed; 1 open bug."
+    assert news(home) == "Nothing changed; 1 open crash."
 
 
 @pytest.mark.integration
 def test_bugs_are_counted_as_groups(home):
     first, _ = (member(home, name, time_s=at(0)) for name in ("get", "hget"))
     run(home, 0)
-    assert news(home).startswith("1 new bug; 1 open bug.")
+    assert news(home).startswith("2 new crashes in 1 group; 2 open crashes in 1 group.")
     later = member(home, "zscore", time_s=at(24))
     run(home, 24)
     headline, line = news(home).splitlines()
-    assert headline == "1 known bug with a new crash; 1 open bug."
-    assert re.search(f"{later.id}.*1 new crash of the known bug {first.id}", line)
+    assert headline == "1 new crash in 1 known group; 3 open crashes in 1 group."
+    assert re.search(f"{later.id}.*1 new crash in the group of {first.id}", line)
     page = built(home).read_text()
-    for text in ("Open bugs</dt><dd>1<", "new crash tonight", '"last">2026-09-22'):
+    for text in (
+        'Open crashes</dt><dd>3 <span class="quiet">in 1 group<',
+        "has a new crash",
+        '"last">2026-09-22',
+    ):
         assert text in page
 
 
 def test_a_night_with_untested_jobs_is_not_quiet(home):
     both = run(home, 0, finished(new_edges=2)), run(home, 1, finished(new_edges=3), job=OTHER)
-    assert news(home) == "Nothing changed; 0 open bugs, 5 new branches."
+    assert news(home) == "Nothing changed; 0 open crashes, 5 new branches."
     for names in (both, ()):
         assert "not tested: kv: no results" in news(home, *names, kv="no results")
     run(home, 24)
-    assert f"not tested: {OTHER}: ran in the previous night" in news(home)
+    assert f"not tested: {OTHER}: ran earlier, but has not run again" in news(home)
     run(home, 48, events.JobRefused("redis is missing", 3), exit_code=3)
     assert f"not tested: {JOB}: redis is missing" in news(home)
     log = home.run(run(home, 72)) / "events.jsonl"
@@ -186,9 +190,9 @@ def test_a_public_page_neither_shows_a_private_crash_nor_reads_as_quiet(home, is
     if not is_stored:
         shutil.rmtree(home.crash(secret.id))
     run(home, 0, found(secret, "exception" if is_stored else events.PRIVATE), exit_code=1)
-    assert news(home).startswith("1 new bug;" if is_stored else "1 new private crash;")
+    assert news(home).startswith("1 new crash;" if is_stored else "1 new private crash;")
     page = built(home, "--public").read_text()
-    assert "No change to show, but 1 run failed; 0 open bugs." in page
+    assert "No change to show, but 1 run failed; 0 open crashes." in page
     assert (secret.id[6:12] in page, "read_0" in page) == (False, False)
 
 
@@ -198,9 +202,11 @@ def test_reloading_the_corpus_is_not_charted_as_growth(home):
     assert "Branches covered, by seconds" in built(home).read_text()
     homes.run(home, 1)
     page = built(home).read_text()
-    assert ("by seconds" in page, "Branches, by night" in page) == (False, True)
+    assert "by seconds" not in page
     homes.run(home, 2, points=25)
-    assert "New branches in the latest run" in built(home).read_text()
+    page = built(home).read_text()
+    assert "New branches in the latest run" in page
+    assert "Branches, from run to run" in page
 
 
 def test_the_history_and_the_logs_complete_each_other(home):
@@ -266,5 +272,5 @@ def test_later_fixes_do_not_rewrite_the_open_bugs_of_a_night(home, fixed_hour):
     assert (changes.open_in_night, changes.open_bugs) == (2, 0)
     homes.replayed(home, returns, at(24) + 1, "3.0", fails=True)
     run(home, 24, found(returns), regressed_crashes=(returns.id,))
-    assert news(home, first).startswith("2 new bugs; 2 open bugs.")
-    assert news(home).startswith("1 bug returned, 1 bug fixed; 1 open bug.")
+    assert news(home, first).startswith("2 new crashes; 2 open crashes.")
+    assert news(home).startswith("1 regressed crash, 1 fixed crash; 1 open crash.")

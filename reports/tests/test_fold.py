@@ -114,7 +114,7 @@ def test_a_whole_run() -> None:
         "- Command: `fuzz run resp sql --seconds 60`",
         "`resp`, `sql`; time budget 60 s, 2 workers, seed 7",
         "- Started: 2023-11-14 22:13:20 UTC",
-        "- Ended: budget, after 60.2 s, exit code 1",
+        "- Ended: time budget used up, after 60.2 s, exit code 1",
         "- Crashes: 1 new, 0 known, 0 flaky",
         f"| `{A}` | 8.1.0 | 67% | 20.0 | 123,456 | 6,173 | 12 | 34 | 5 | 1 | 0.500 | 8 s ago "
         "| about 15% in another 60 s |",
@@ -206,7 +206,9 @@ def map_json(events: list[Event], job: str | None) -> list[str]:
 
 
 SHORTCOMINGS = {
-    "lost delete-result": ContractChecked("kv@m:S", "a", "a", (), (), ("delete-result",), (), ()),
+    "Has lost: `delete-result`": ContractChecked(
+        "kv@m:S", "a", "a", (), (), ("delete-result",), (), ()
+    ),
     "the sandbox blocked an attempt to create /a": AttemptBlocked("create", "/a", "s", None, 0, ""),
     "1 package was not instrumented": LeftOut("package", ("fast",), "it is compiled"),
     "not tested: shop.cli: a script": Accounted(

@@ -156,7 +156,7 @@ def test_a_nightly_run_is_executed_and_reported(
     farm = Farm(tmp_path / "home", project)
     done = farm.fuzz("nightly", "--job", "calm-play", "--summary", str(page))
     news, _, _, row, *_ = done.stdout.splitlines()
-    assert news == "Nothing changed; 0 open bugs."
+    assert news == "Nothing changed; 0 open crashes."
     assert re.match(r"calm-play  passed  \d+ s +storm  no drop +0 drops", row)
     assert "1 of 1 job passed" in page.read_text(encoding="utf-8")
 

@@ -161,7 +161,7 @@ def test_every_output_marks_a_possible_bug(home):
     crash = stored(home, Kind(PACKAGE, program(None, doubt="None may be invalid"), ""))
     texts = outputs(home, crash)
     assert "possible: IndexError" in texts.pop("list")
-    assert re.findall(r"(\w+) bugs</dt><dd>(\d)", texts["table"]) == [
+    assert re.findall(r"(\w+) (?:bugs|crashes)</dt><dd>(\d)", texts["table"]) == [
         ("Open", "0"),
         ("Possible", "1"),
     ]

@@ -57,7 +57,8 @@ def usual(tmp_path_factory):
     crashes = [homes.crash(home, number) for number in range(30)]
     crashes.append(homes.crash(home, 30, text=CLUSTER, check="gossip:machine"))
     crashes.append(homes.crash(home, 31, data=b'{"send": "GET a"}\n{"close": "", "connection": 2}'))
-    homes.run(home, 0)
+    homes.run(home, 0, points=10)
+    homes.run(home, 2, points=15)
     homes.measurement(home)
     homes.replayed(home, crashes[0], homes.BEGIN_S + 3 * 86400, "2.0", fails=False)
     homes.run(home, 3, fixed=(crashes[0].id,))
@@ -108,7 +109,7 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     assert 'if magic == b"RIFF":' in browser.one("#coverage details").text
     assert "50 ms early and 200 ms late" in browser.one("#suites").get_property("textContent")
     assert browser.one("#history tbody td:last-child a").get_property("hash") == f"#{ids[0]}"
-    assert browser.value("document.querySelectorAll('svg').length") == 6
+    assert browser.value("document.querySelectorAll('svg').length") == 7
     assert browser.value("document.documentElement.scrollWidth") <= width
     axe = Axe(browser)
     axe.inject()

@@ -1,4 +1,4 @@
-// Sorts, filters and expands the bugs. All HTML that this script inserts comes from the templates.
+// Sorts, filters and expands the crashes. All HTML that this script inserts comes from the templates.
 "use strict";
 const byId = (id) => document.getElementById(id);
 const table = byId("table");
@@ -53,7 +53,7 @@ function show(most = limit) {
   shown.filter((row) => open.has(row.ids[0])).forEach(unfold);
   byId(focused)?.querySelector(".title").focus({ preventScroll: true });
   const beyond = packed.count - rows.length;
-  byId("count").textContent = !packed.count ? "No bugs were found."
+  byId("count").textContent = !packed.count ? "No crashes were found."
     : `${shown.length} of ${all.length} shown.` + (beyond ? ` Run “triage list --all” to see ${beyond} more.` : "");
   byId("more").hidden = shown.length === all.length;
   table.hidden = byId("filters").hidden = !packed.count;
