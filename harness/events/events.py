@@ -331,7 +331,7 @@ class JobNotTested(NamedTuple):
     """The health check found that the job did not test its subject.
 
     `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached`, `uncalled`,
-    `blind` or `starved`. `fix` is empty if `cause` includes it.
+    `rejecting`, `blind` or `starved`. `fix` is empty if `cause` includes it.
     """
 
     reason: str

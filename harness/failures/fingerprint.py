@@ -4,7 +4,7 @@ A fingerprint describes where a failure began: the error at the root of the chai
 module that raised it, and the statement that failed. The callers, any re-raising, line numbers,
 local names and values do not count. The function's name counts only if the failing statement is too
 generic or calls a library. A fingerprint is the same on every machine and on CPython 3.11 to 3.14,
-whether it comes from a live exception or from a log. See docs/explanation/crash-ids.md.
+whether it comes from a live exception or from a log. See README.md in this folder.
 
 The functions have no side effects and need no third-party package.
 """

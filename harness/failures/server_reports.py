@@ -1,4 +1,4 @@
-"""Names the failure of a server by the report in its log. See docs/explanation/crash-ids.md."""
+"""Names the failure of a server by the report in its log. See README.md."""
 
 from __future__ import annotations
 

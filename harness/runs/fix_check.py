@@ -2,6 +2,9 @@
 
 It is if its other witnesses do not show it either, and a short search from them does not find it.
 Runs, `triage verify` and `triage minimize` all ask this module.
+
+A bug can still pass for fixed if its failure needs a variable or a service that the replay lacks,
+if a harness returns early or catches the exception, or if a server fails without logging it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """The health check: decides whether a job really tested its subject, and if not, why.
 
-A run is never reported as clean if one of its jobs fails this check.
+A run is never reported as clean if one of its jobs fails this check. A new crash still gives
+exit code 1, unless only `unreached` jobs show it, because that is a mistake in the check.
 """
 
 from __future__ import annotations

@@ -2,6 +2,7 @@
 
 One ID can stand for several bugs, so an open crash would otherwise hide the next one. A project
 without open crashes needs no baselines, because each of its failures is news anyway.
+An input is not compared if its test, the subject's settings or the version of fuzzfarm has changed.
 """
 
 from __future__ import annotations

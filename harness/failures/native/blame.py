@@ -1,4 +1,4 @@
-"""Finds the user's frame of a native failure and its statement. See docs/explanation/crash-ids.md.
+"""Finds the user's frame of a native failure and its statement. See ../README.md.
 
 This happens once, when the failure is seen, because the source code may be missing later.
 

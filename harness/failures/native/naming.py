@@ -1,4 +1,4 @@
-"""Chooses the function that identifies a native failure. See docs/explanation/crash-ids.md."""
+"""Chooses the function that identifies a native failure. See ../README.md."""
 
 from __future__ import annotations
 

@@ -17,7 +17,9 @@ class Activity(enum.StrEnum):
 
     START = "start"
     CORPUS = "corpus"
+    """Running seeds and stored inputs, and recording which of them pass."""
     OPEN_CRASHES = "open_crashes"
+    """Replaying stored crashes and regression inputs."""
     CONFIRMING = "confirming"
     SHRINKING = "shrinking"
     TRACING = "tracing"
