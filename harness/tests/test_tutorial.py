@@ -109,7 +109,7 @@ def test_the_readme_shows_only_output_that_the_tutorial_gets():
     assert [line for line in shown if line not in tutorial] == []
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_readme_puts_a_python_parser_and_a_rust_parser_under_the_gate(tmp_path):
     farm = programs.empty_project(tmp_path, "rust")
     project = farm.project
