@@ -8,9 +8,10 @@ import os
 import pathlib
 import re
 import shlex
+import sys
 import textwrap
-from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -26,12 +27,23 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.kinds import CODE
 
+if TYPE_CHECKING:
+    from fuzzfarm.targets.kit.promises import Promises, Setting
+    from fuzzfarm.targets.toolkit.rules import Rule
+
+Row = tuple[str, ...]
 COLUMNS: Final = 80
 """The width of the overview, unless it goes to a terminal."""
-MOST_PARTS: Final = 16
+TARGET_COLUMNS: Final = 100
+"""The width of a target's description, unless it goes to a terminal."""
+FEWEST_TEXT_COLUMNS: Final = 30
+MOST_MEANINGS: Final = 8
+"""The number of observed promises whose meanings are shown without --verbose."""
+MOST_PARTS: Final = 14
 """The number of lines that the overview has for the project, so that it fits into 24."""
-VERBOSE = "List all parts of the project, and all targets with their checks and subjects."
+VERBOSE = "Explain each word of the selected targets. Without a selection, list everything."
 _OVERVIEW: Final = (
     PartKind.PACKAGE,
     PartKind.APPLICATION,
@@ -68,7 +80,7 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose:
     \b
     Examples:
       fuzz list       # show an overview
-      fuzz list resp  # show the checks and subjects of one target
+      fuzz list resp  # show the checks, subjects and promises of one target
 
     A target groups checks (properties to test, shown as :CHECK) and subjects (implementations under
     test, shown as @SUBJECT).
@@ -102,8 +114,13 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose:
             record = {"targets": targets, "project": [*map(_entry, parts)], "broken": broken}
             click.echo(json.dumps(record, indent=2, ensure_ascii=False))
             return
-        texts = [_text(target, is_verbose=is_verbose) for target in targets]
-        blocks = [*texts, *_sections(parts)] if selections else [*_sections(parts), *texts]
+        if selections:
+            texts = [
+                _described(it, known.found[it["name"]], is_verbose=is_verbose) for it in targets
+            ]
+            blocks = [*texts, *_sections(parts)]
+        else:
+            blocks = [*_sections(parts), *(_text(it, is_verbose=is_verbose) for it in targets)]
         click.echo("\n\n".join(blocks))
     else:
         click.echo("\n".join(_overview(project)))
@@ -146,11 +163,22 @@ def _overview(project: Parts) -> Iterator[str]:
     listed = {part.name for part in parts if part.kind in (PartKind.TARGET, PartKind.SUBJECT)}
     others = sorted(project.registry.found.keys() - listed)
     names = [name for name in others if not front_ends.named(name).is_internal]
-    are_built_in = all(project.registry.found[name].built_in for name in names)
-    yield from ("", "built-in targets" if are_built_in else "other targets")
+    for_code = [name for name in names if _tests_code(project.registry.found[name])]
+    groups = {
+        "targets for your functions and classes": for_code,
+        "other targets": [name for name in names if name not in for_code],
+    }
     width = fitting.columns() or COLUMNS
-    yield from textwrap.wrap(", ".join(names), width, initial_indent="  ", subsequent_indent="  ")
+    for heading, group in groups.items():
+        if group:
+            yield from ("", heading)
+            yield from _wrapped("  ", ", ".join(group), width)
     yield from ("", "`fuzz list resp` describes one target; `fuzz list --verbose` lists everything")
+
+
+def _tests_code(found: Found) -> bool:
+    """Return whether a target is a kit, or one of the built-in ones that have the same parts."""
+    return found.is_kit or (found.built_in and (found.folder / "checks" / "rules.py").is_file())
 
 
 def _project_lines(parts: Sequence[Part]) -> Iterator[str]:
@@ -291,17 +319,92 @@ def _record(found: Found, shown: set[str] | None) -> dict[str, Any]:
     }
 
 
-def _text(target: dict[str, Any], *, is_verbose: bool) -> str:
+def _text(target: dict[str, Any], *, is_verbose: bool, width: int = sys.maxsize) -> str:
     rows = [(f":{check['name']}", check["kind"], check["summary"]) for check in target["checks"]]
     for subject in target["subjects"]:
         name = f"@{subject['selected']}"
         if not is_verbose:
             name = short_form(target["name"] + name).removeprefix(target["name"])
         rows.append((name, _version(subject), subject["summary"]))
-    widths = [max(len(row[column]) for row in rows) for column in (0, 1)]
-    lines = [f"{target['name']}  {target['summary']}".rstrip()]
-    lines += [f"  {name:{widths[0]}}  {what:{widths[1]}}  {text}" for name, what, text in rows]
-    return "\n".join(lines)
+    heading = _wrapped(f"{target['name']}  ", target["summary"], width)
+    return "\n".join([*heading, *_table(rows, width)])
+
+
+def _described(target: dict[str, Any], found: Found, *, is_verbose: bool) -> str:
+    """Return a selected target with its checks, its subjects and its promises."""
+    width = fitting.columns() or TARGET_COLUMNS
+    sections: dict[str, Sequence[Row]] = {}
+    has_promises = _tests_code(found) and any(it["name"] == CODE for it in target["subjects"])
+    if has_promises:
+        from fuzzfarm.targets.kit import promises
+
+        declared = promises.of_subject(found.target.subjects[CODE], is_built_in=found.built_in)
+        sections = _promise_sections(declared, is_verbose=is_verbose)
+    if is_verbose:
+        faults = [(name, fault.summary) for name, fault in found.target.faults.items()]
+        sections["bugs that `fuzz faults` injects"] = faults
+    blocks = [_text(target, is_verbose=is_verbose, width=width)]
+    for heading, rows in sections.items():
+        if rows:
+            blocks.append("\n".join([heading, *_table(rows, width)]))
+    if has_promises and found.built_in and not is_verbose:
+        blocks.append(f"`fuzz list {found.name} -v` explains each word, and lists every promise")
+    return "\n\n".join(blocks)
+
+
+def _promise_sections(declared: Promises, *, is_verbose: bool) -> dict[str, Sequence[Row]]:
+    """Return the rows below each heading."""
+
+    def of_rules(rules: Iterable[Rule]) -> list[Row]:
+        return [(rule.name, _sentence(rule) if is_verbose else rule.sentence) for rule in rules]
+
+    settings = [row for it in declared.settings for row in _setting_rows(it, is_verbose=is_verbose)]
+    observed: list[Row] = [*declared.observed.items()]
+    if len(observed) > MOST_MEANINGS and not is_verbose:
+        observed = [(", ".join(declared.observed),)]
+    operations = [(", ".join(declared.operations),)] if declared.operations else []
+    sections: dict[str, Sequence[Row]] = {
+        "promises that every implementation must keep": of_rules(declared.required),
+        "optional promises, as settings with their defaults": settings,
+        "optional promises that a run observes (`provides` and `lacks`)": observed,
+        "operations (the keys of `methods`)": operations,
+    }
+    if is_verbose:
+        sections["what the optional promises demand"] = of_rules(declared.optional)
+        sections["promises of servers, clients and built-in subjects"] = of_rules(
+            declared.of_others
+        )
+    return sections
+
+
+def _sentence(rule: Rule) -> str:
+    needs = f"; settings: {', '.join(rule.needs)}" if rule.needs else ""
+    return f"{rule.sentence} (harm: {rule.severity}; source: {rule.source}{needs})"
+
+
+def _setting_rows(setting: Setting, *, is_verbose: bool) -> Iterator[Row]:
+    has_default = setting.default is False or setting.default
+    name = f"{setting.key} = {json.dumps(setting.default)}" if has_default else setting.key
+    yield name, setting.meaning
+    if is_verbose:
+        yield from ((f"  {word}", meaning) for word, meaning in setting.words.items())
+    elif setting.words:
+        amount = "Any" if isinstance(setting.default, tuple) else "One"
+        yield "", f"{amount} of: {', '.join(setting.words)}"
+
+
+def _table(rows: Sequence[Row], width: int) -> Iterator[str]:
+    """Yield aligned rows, whose last column continues on further lines."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    for *cells, text in rows:
+        start = "".join(f"{cell:{size}}  " for cell, size in zip(cells, widths, strict=False))
+        yield from _wrapped(f"  {start}", text, width)
+
+
+def _wrapped(start: str, text: str, width: int) -> list[str]:
+    room = max(width - len(start), FEWEST_TEXT_COLUMNS)
+    lines = textwrap.wrap(text, room, break_on_hyphens=False, break_long_words=False) or [""]
+    return [f"{start}{lines[0]}".rstrip(), *(" " * len(start) + line for line in lines[1:])]
 
 
 def _version(subject: dict[str, Any]) -> str:

@@ -24,6 +24,10 @@ Messages = Iterable[tuple[str, Any]] | None
 """The messages to send, each after the name of its receiver."""
 EVENTUAL: Final = "eventual"
 OWNED: Final = "owned"
+_MAPS: Final = {
+    EVENTUAL: "It converges to one of the latest writes.",
+    OWNED: "The last write wins, `set` takes a `ttl`, and a value disappears with its writer.",
+}
 STRANGER: Final = "stranger"
 """The name of the node that has the wrong secret."""
 
@@ -79,29 +83,27 @@ class Features:
     """The properties that a node declares. Times are in virtual seconds, and 0 declares nothing."""
 
     tick: float = feature(1.0)
-    """The time between two calls of `tick`."""
-    converges_within: float = feature(120.0)
-    """The time within which all nodes agree after the last failure."""
-    detects_within: float = feature(60.0)
-    """The time after which every silent node is considered dead."""
+    """The seconds between two calls of `tick`."""
+    converges_within: float = feature(120.0, is_bound=True)
+    """The seconds within which all nodes agree after the last failure."""
+    detects_within: float = feature(60.0, is_bound=True)
+    """The seconds after which every silent node is considered dead."""
     restarts: bool = feature(True)
     """Whether a node that has lost its memory may return under the same name."""
     heals: bool = feature(False)
     """Whether members that were wrongly considered dead are accepted again."""
     leaves_within: float = feature(0.0)
-    """The time within which all members notice a graceful leave."""
-    map: str = feature("", choices=(EVENTUAL, OWNED))
-    """The kind of replicated map.
-
-    An eventual map converges to one of the latest writes. In an owned map the last write wins, and
-    a value may be large, may expire, and disappears with its writer.
-    """
+    """The seconds within which all members notice a node's `leave()`."""
+    map: str = feature("", choices=_MAPS)
+    """The node or its `store` is a replicated map with `set`, `get` and optionally `delete`."""
     discovers: bool = feature(False)
     """Whether a new node needs only the earlier nodes as seeds, so that the first has none."""
     forgets_after: float = feature(0.0)
-    """The time after which a dead member is no longer listed."""
+    """The seconds after which a dead member is not listed at all."""
     keeps_deletions: float = feature(0.0)
-    """The time for which the map remembers a deletion, if that is limited."""
+    """The seconds for which the map remembers a deletion. The default is 30 for an eventual map,
+    and forever for an owned one.
+    """
     secret: bool = feature(False)
     """Whether a node that is made with another `secret` is kept out."""
     moves: bool = feature(False)

@@ -48,7 +48,7 @@ class Trait(enum.StrEnum):
     ALIASES = "aliases"
     """Its second methods for an operation, such as `store[key]` and `has`, mean the same."""
     LONG_VALUES = "long-values"
-    """It holds a few of the longest values without evicting one."""
+    """It holds three values of 128 KiB without evicting one."""
     NEW_COUNTERS = "new-counters"
     """`incr` counts from 0 for a missing key."""
     LASTING_KEYS = "lasting-keys"
@@ -77,8 +77,8 @@ class Features:
 
     capacity: int = feature(0)
     """The number of keys that the store holds before it evicts or rejects one."""
-    evicts: str = feature("any", ("lru", "fifo"))
-    """The key that a full store evicts: the least recently used one, or the oldest one."""
+    evicts: str = feature("any", {"lru": "The least recently used key.", "fifo": "The oldest key."})
+    """The key that a full store evicts."""
     max_memory: int = feature(0, needs_python=True)
     """The bytes that the store is given as its limit, through a parameter such as `max_memory`."""
     lifetime: float = feature(0.0)

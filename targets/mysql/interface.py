@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.mysql.checks.client_session import Connect
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers
@@ -18,6 +18,8 @@ from fuzzfarm.targets.toolkit.results import Reading
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.mysql.subjects.shapes import Shape
+
+_EXAMPLE: Final = "fuzzfarm.targets.mysql.inputs.catalog:example"
 
 
 class Trait(enum.StrEnum):
@@ -38,17 +40,22 @@ class Trait(enum.StrEnum):
     ID_AT_START = "id-at-start"
     """A parser finds the statement ID in a payload without the command byte."""
     SAME_LABELS = "same-labels"
-    """A classifier neither gives writes the former label of reads, nor fills an empty one."""
+    """A classifier keeps its results for reads and writes, and does not swap them."""
 
 
 class Flaw(enum.StrEnum):
     """The reasons for which a reader or a statement-ID parser may promise to reject a packet."""
 
     FIRST_NUMBER = "first-number"
+    """A wrong sequence number in the first packet."""
     HIGH_NUMBER = "high-number"
+    """A sequence number that is too high."""
     LOW_NUMBER = "low-number"
+    """A sequence number that is too low."""
     CONTINUATION_NUMBER = "continuation-number"
+    """A wrong sequence number in a later packet of a split payload."""
     OTHER_COMMAND = "other-command"
+    """For a statement-ID parser, a command that has no ID."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,31 +65,31 @@ class Features:
     max_payload_bytes: int = feature(0)
     """The size of the largest payload that a reader accepts."""
     joins: bool = feature(False)
-    """Whether a reader joins the packets of a payload of 16 MiB or more."""
+    """A reader joins the packets into which a payload of 16 MiB or more is split."""
     empty_packets: bool = feature(False)
-    """Whether a reader returns a packet without a payload."""
+    """A reader returns a packet without a payload."""
     bounded_memory: bool = feature(False, needs_python=True)
-    """Whether a reader reserves no memory for bytes that have not arrived."""
+    """A reader reserves no memory for bytes that have not arrived."""
     rejects: tuple[str, ...] = feature((), tuple(Flaw))
     """The flaws for which a packet gives no result."""
     locks: bool = feature(False)
-    """Whether a classifier counts a SELECT that locks rows as no read."""
+    """A classifier does not count a SELECT that locks rows as a read."""
     multi_statements: bool = feature(False)
-    """Whether a classifier looks at each statement of a query."""
+    """A classifier does not count a query as a read if a later statement writes."""
     reads: tuple[str, ...] = feature(
-        (), tuple(kind for kind in kinds.OPEN if kind not in kinds.HARMFUL)
+        (), tuple(kind for kind in kinds.OPEN if kind not in kinds.HARMFUL), example=_EXAMPLE
     )
-    """The further kinds of statements that are reads."""
-    non_reads: tuple[str, ...] = feature((), kinds.OPEN)
-    """The further kinds of statements that are no reads."""
+    """A classifier counts these kinds of statements as reads."""
+    non_reads: tuple[str, ...] = feature((), kinds.OPEN, example=_EXAMPLE)
+    """A classifier does not count these kinds of statements as reads."""
     ignores: tuple[str, ...] = feature((), tuple(kinds.Form))
-    """The forms in which a read is still a read."""
+    """A read stays a read when it is written in these forms."""
     sees_through: tuple[str, ...] = feature((), tuple(kinds.Form))
-    """The forms that do not hide a lock, a second write or a similar effect."""
+    """These forms do not hide a lock, a second write, INTO OUTFILE or SET GLOBAL."""
     distrusts: tuple[str, ...] = feature((), kinds.SUSPICIOUS)
-    """The forms in which even a SELECT is no read."""
-    distinguishes: tuple[str, ...] = feature((), kinds.VERBS)
-    """The first words whose statements have another label than an unknown statement."""
+    """In these forms, even a SELECT does not count as a read."""
+    distinguishes: tuple[str, ...] = feature((), kinds.VERBS, example=_EXAMPLE)
+    """Statements with these first words give another result than an unknown statement."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -21,26 +21,36 @@ from fuzzfarm.targets.toolkit.features import feature
 
 FOLLOW: Final = "follow"
 REFUSE: Final = "refuse"
+_LINKS: Final = {
+    FOLLOW: "It may reach what lies at or below a link's target, but not `/link/../secret`.",
+    REFUSE: "It rejects a link that leads out of the root.",
+}
+_EXAMPLE: Final = "fuzzfarm.targets.path.inputs.url_kinds:example"
 
 
 class Trait(enum.StrEnum):
     """The abilities of a resolver that samples show, and that it must keep."""
 
     LEADING_SLASH = "leading-slash"
-    """The resolver takes a path with its leading slash."""
+    """The resolver takes `/a.txt`, and not only `a.txt`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a resolver that go beyond keeping the spelling of a path below its root."""
 
-    links: str = feature(FOLLOW, choices=(FOLLOW, REFUSE))
+    links: str = feature(FOLLOW, choices=_LINKS)
     """Whether a symbolic link may lead out of the root."""
     decodes: bool = feature(False)
-    finds: tuple[str, ...] = feature((), choices=tuple(FOUND))
-    refuses: tuple[str, ...] = feature((), choices=tuple(REFUSED))
+    """It decodes percent-encoding itself, so `/a%20b.txt` names the file `a b.txt`."""
+    finds: tuple[str, ...] = feature((), tuple(FOUND), example=_EXAMPLE)
+    """It resolves these kinds of URLs. For a folder or a missing file, it returns the path although
+    no file is there.
+    """
+    refuses: tuple[str, ...] = feature((), tuple(REFUSED), example=_EXAMPLE)
+    """It rejects these kinds of URLs."""
     canonical: bool = feature(False)
-    """Whether a file that is withheld is withheld in every spelling of its URL."""
+    """If it rejects a file's usual URL, it rejects other spellings too, such as `//a.txt`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

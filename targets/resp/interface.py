@@ -28,6 +28,7 @@ _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 COMMANDS: Final = "commands"
 REPLIES: Final = "replies"
+_READS: Final = {COMMANDS: "Only arrays of bulk strings, as in a server.", REPLIES: "All frames."}
 
 
 class Trait(enum.StrEnum):
@@ -38,47 +39,75 @@ class Trait(enum.StrEnum):
     WAITING = "waiting"
     """The parser reports an incomplete frame differently from a malformed one."""
     REPLIES = "replies"
-    """The parser reads frames that are no commands."""
+    """The parser reads frames that are not commands."""
     BINARY_STRINGS = "binary-strings"
-    """The parser returns a bulk string that is no UTF-8 without loss."""
+    """The parser returns a bulk string without loss, even if it is not UTF-8."""
     PLAIN_LISTS = "plain-lists"
     """The parser's lists hold nothing but the data of the frames."""
-    # With each of the others, the parser reads the frames of one type.
     ERRORS = "errors"
+    """The parser returns or raises an error reply with its text."""
     NULL_STRINGS = "null-strings"
+    """The parser reads `$-1`."""
     NULL_ARRAYS = "null-arrays"
+    """The parser reads `*-1`."""
     NULLS = "nulls"
+    """The parser reads the null `_`."""
     BOOLEANS = "booleans"
+    """The parser reads `#t` and `#f`."""
     DOUBLES = "doubles"
+    """The parser reads doubles such as `,1.5`."""
     BIG_NUMBERS = "big-numbers"
+    """The parser reads big numbers, which begin with `(`."""
     BULK_ERRORS = "bulk-errors"
+    """The parser returns or raises a bulk error, which begins with `!`, with its text."""
     VERBATIM_STRINGS = "verbatim-strings"
+    """The parser reads verbatim strings, which begin with `=`."""
     MAPS = "maps"
+    """The parser reads maps, which begin with `%`."""
     SETS = "sets"
+    """The parser reads sets, which begin with `~`."""
     PUSHES = "pushes"
+    """The parser reads pushes, which begin with `>`."""
     ATTRIBUTES = "attributes"
+    """The parser reads attributes, which begin with `|`."""
     STREAMED_STRINGS = "streamed-strings"
+    """The parser reads strings that begin with `$?`."""
     STREAMED_ARRAYS = "streamed-arrays"
+    """The parser reads arrays that begin with `*?`."""
     STREAMED_MAPS = "streamed-maps"
+    """The parser reads maps that begin with `%?`."""
     STREAMED_SETS = "streamed-sets"
+    """The parser reads sets that begin with `~?`."""
     INLINE_COMMANDS = "inline-commands"
+    """The parser reads commands that are a plain line of text."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The properties of a parser that go beyond reading small, valid RESP2 frames."""
 
-    reads: str = feature("", choices=(COMMANDS, REPLIES))
-    """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
+    reads: str = feature("", choices=_READS)
+    """The frames that it reads. By default, its results for trial calls decide."""
     resp3: bool = feature(False)
+    """It reads all types of RESP3 except pushes, attributes and streamed forms. It may reject `$-1`
+    and `*-1`, unless it has once read them.
+    """
     strict: bool = feature(False)
     rejects: tuple[str, ...] = feature((), choices=tuple(Flaw))
+    """It gives no value for these flaws. `strict` implies all but the last four, which are for a
+    parser of commands.
+    """
     fails_fast: bool = feature(False)
     returns: tuple[str, ...] = feature(())
+    """It returns each type in these classes, as in "integer as int". Your own classes count as
+    `object`. Leave this to --save.
+    """
     max_depth: int = feature(0)
-    """The number of arrays that may enclose a value."""
+    """It rejects arrays that are nested more deeply, and no others for their depth."""
     max_elements: int = feature(0)
+    """It rejects a longer array at its header, and no other for its length."""
     max_bulk_bytes: int = feature(0)
+    """It rejects a longer bulk string at its header, and no other for its length."""
     linear: bool = feature(False, needs_python=True)
 
 

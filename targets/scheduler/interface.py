@@ -44,9 +44,9 @@ class Trait(enum.StrEnum):
     """The abilities of a scheduler that samples show, and that it must keep."""
 
     VALIDATION = "validation"
-    """The scheduler rejects invalid expressions deliberately, so the checks send all kinds."""
+    """The scheduler rejects invalid expressions on purpose, so it gets all kinds of them."""
     FAILING_JOBS = "failing-jobs"
-    """The scheduler runs callbacks, which may raise an exception."""
+    """The scheduler runs callbacks, and one that raises costs no other job its run."""
     SELF_REMOVAL = "self-removal"
     """The scheduler runs callbacks outside its locks, so a callback may remove its own job."""
 
@@ -95,34 +95,44 @@ class Run(NamedTuple):
     behavior: Behavior | None = None
 
 
-SYNTAX: Final = ("names", "sunday-7", "open-steps", "wrapping-ranges")
+_SYNTAX: Final = {
+    "names": "Names such as `jan` and `MON`.",
+    "sunday-7": "7 for Sunday.",
+    "open-steps": "A step after a single value, as in `5/15`.",
+    "wrapping-ranges": "A range that wraps around, as in `22-2`.",
+}
+SYNTAX: Final = tuple(_SYNTAX)
+_MISSED: Final = {"once": "One run.", "all": "One run for each due time.", "skip": "No run."}
+_DAYS: Final = {"either": "A 13th or a Friday.", "both": "Only a Friday the 13th."}
+_WEEKDAYS: Final = {"sunday": "As in crontab.", "monday": "As in Python's `datetime`."}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The points on which correct schedulers differ. The defaults allow every common choice."""
 
-    missed: str = feature("", choices=("once", "all", "skip"))
-    """Whether a late tick makes up for missed runs with one run, with all of them, or with none."""
-    grace: float = feature(59.0)
-    """The seconds after a due time for which a tick or a timer is not late.
-
-    cron takes a job to be due for as long as its minute matches.
-    """
-    days: str = feature("", choices=("either", "both"))
-    """Whether a day must match one of two restricted day fields, or both."""
-    syntax: tuple[str, ...] = feature((), choices=SYNTAX)
-    """The accepted terms among `jan` and `mon`, `7` for Sunday, `5/15`, and `22-2`."""
-    weekday_zero: str = feature("sunday", choices=("sunday", "monday"))
+    missed: str = feature("", choices=_MISSED)
+    """The runs that a late call of `run_due` makes for a job that has missed several due times."""
+    grace: float = feature(59.0, is_bound=True)
+    """The seconds after a due time for which a timer or a call of `run_due` is not late."""
+    days: str = feature("", choices=_DAYS)
+    """The days that `0 0 13 * 5` matches, where both day fields are restricted."""
+    syntax: tuple[str, ...] = feature((), choices=_SYNTAX)
+    """The further syntax that it reads."""
+    weekday_zero: str = feature("sunday", choices=_WEEKDAYS, is_bound=True)
     """The weekday that has the number 0."""
     zones: bool = feature(False)
-    """Whether expressions can apply in time zones other than UTC."""
+    """It handles time zones and their clock changes. A function gets aware times, and `add` gets a
+    parameter `zone`, `tz` or `timezone`.
+    """
     validates: bool = feature(False)
-    """Whether it gets invalid expressions although it lacks the trait `validation`."""
+    """It copes with invalid expressions, even if it rejects none on purpose."""
     isolates: bool = feature(False, needs_python=True)
     """Whether the other jobs still run if one job fails at every tick."""
     persistent: bool = feature(False)
-    """Whether a new instance on the same path has the jobs of the old one."""
+    """A new instance on the same path has the same jobs, even if the old one was not closed. A job
+    cannot have its own callback then.
+    """
     concurrent: bool = feature(False)
     """Whether several threads, or the tasks of asynchronous code, may call it at once."""
 

@@ -77,6 +77,17 @@ IMPLIED_BY: Final = {
 """The broad promise that includes a narrow one."""
 THRESHOLDS: Final = {"min_rate": "throughput"}
 """The numbers that a subject's entry may set, each with the suite that it adds to the nights."""
+_DIALECTS: Final = {
+    MYSQL: "Double quotes, backslash escapes, hexadecimal numbers, and MySQL's own statements.",
+    POSTGRESQL: "Dollar quotes, plain backslashes, and PostgreSQL's own statements.",
+}
+_IGNORED: Final = {
+    COMMENTS: "Comments, in any statement.",
+    WHITESPACE: "Whitespace, in any statement.",
+    CASE: "The case of keywords, in any statement.",
+    LIST_LENGTH: "The length of a list after IN, in any statement.",
+} | dict.fromkeys(WORDS["ignores"], "")
+_EXAMPLE: Final = "fuzzfarm.targets.sql.inputs.promised_pairs:example"
 Digest = Callable[[str], str | None]
 
 
@@ -84,36 +95,35 @@ class Trait(enum.StrEnum):
     """The abilities of a normalizer that samples show, and that it must keep."""
 
     SELECTS = "selects"
-    """A digest for a simple SELECT."""
+    """The normalizer accepts a simple SELECT."""
     INSERTS = "inserts"
-    """A digest for a simple INSERT."""
+    """The normalizer accepts a simple INSERT."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
 
-    dialect: str = feature("", choices=(MYSQL, POSTGRESQL))
-    ignores: tuple[str, ...] = feature(
-        (), choices=(COMMENTS, WHITESPACE, CASE, LIST_LENGTH, *WORDS["ignores"])
-    )
-    hides: tuple[str, ...] = feature((), choices=WORDS["hides"])
-    hides_in: tuple[str, ...] = feature((), choices=WORDS["hides-in"])
-    placeholders: tuple[str, ...] = feature((), choices=WORDS["placeholders"])
-    folds: tuple[str, ...] = feature((), choices=WORDS["folds"])
-    keeps: tuple[str, ...] = feature((), choices=WORDS["keeps"])
-    distinguishes: tuple[str, ...] = feature((), choices=WORDS["distinguishes"])
+    dialect: str = feature("", choices=_DIALECTS)
+    """It also hides the literals of this dialect."""
+    ignores: tuple[str, ...] = feature((), _IGNORED, example=_EXAMPLE)
+    """A digest does not depend on these. The first four words cover any statement."""
+    hides: tuple[str, ...] = feature((), WORDS["hides"], example=_EXAMPLE)
+    hides_in: tuple[str, ...] = feature((), WORDS["hides-in"], example=_EXAMPLE)
+    placeholders: tuple[str, ...] = feature((), WORDS["placeholders"], example=_EXAMPLE)
+    folds: tuple[str, ...] = feature((), WORDS["folds"], example=_EXAMPLE)
+    keeps: tuple[str, ...] = feature((), WORDS["keeps"], example=_EXAMPLE)
+    distinguishes: tuple[str, ...] = feature((), WORDS["distinguishes"], example=_EXAMPLE)
     keeps_names: bool = feature(False)
     idempotent: bool = feature(False)
     linear: bool = feature(False, needs_python=True)
     max_bytes: int = feature(0)
-    """The size above which it may begin to reject statements that it has accepted before."""
+    """It may begin to reject statements that are longer than this."""
     growth: float = feature(0.0)
-    """The factor by which a digest may exceed its text, apart from a constant; 0 for any."""
+    """A digest is at most this many times as long as its statement, plus 128 characters."""
     never_grows: bool = feature(False)
-    """Whether a digest exceeds its text by a few characters at most, however it is written."""
     any_text: bool = feature(False)
-    """Whether the subject splits every text as `scan` does, and not only clear tokens."""
+    """It ignores literals, comments and whitespace even in malformed text."""
 
     def declaration_of(self, promise: str) -> str | None:
         """Return the name of the declared feature that makes a promise, if there is one."""

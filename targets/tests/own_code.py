@@ -2,14 +2,16 @@
 
 import importlib
 import random
-from collections.abc import Mapping
 
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.kit import promises
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.rules import Rule
+
+PARSER_TARGETS = ("resp", "sql", "path", "mysql", "wasm")
+MAIN_TARGETS = (*PARSER_TARGETS, "kv", "gossip", "scheduler")
 
 
 def jobs(target, code, declarations="", adapts=()):
@@ -74,12 +76,8 @@ def breaks(target, code, declarations, rule, *, measures=False):
 
 def rules_of(target):
     """Return the table of a target's rules, in the order of its module."""
-    found = {}
-    for value in vars(importlib.import_module(f"fuzzfarm.targets.{target}.checks.rules")).values():
-        for rule in value.values() if isinstance(value, Mapping) else (value,):
-            if isinstance(rule, Rule):
-                found[rule.name] = rule
-    return list(found.values())
+    module = importlib.import_module(f"fuzzfarm.targets.{target}.checks.rules")
+    return list({rule.name: rule for rule in promises.rules_in(module)}.values())
 
 
 def inputs_of(job, executions):

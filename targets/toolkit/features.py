@@ -51,12 +51,28 @@ def last_needed(lines: Sequence[str], needs: Collection[str]) -> str | None:
     return next((line for line in reversed(lines) if name_in(line) in needs), None)
 
 
-def feature(default: T, choices: tuple[str, ...] = (), *, needs_python: bool = False) -> T:
-    """Return a field. `choices` has the words that a text or a list may have.
+def feature(
+    default: T,
+    choices: Collection[str] = (),
+    *,
+    example: str = "",
+    is_bound: bool = False,
+    needs_python: bool = False,
+) -> T:
+    """Return a field, whose docstring `fuzz list` prints.
 
-    With `needs_python`, its rules need more than the protocol of programs carries.
+    `choices` has the words that a text or a list may have. Their meanings are the values of a
+    mapping, the docstrings of an enum, or the results of the function `(key, word)` to which
+    `example` refers. With `is_bound`, the field only adjusts rules that always apply. With
+    `needs_python`, its rules need more than the protocol of programs carries.
     """
-    metadata = {"choices": choices, "needs_python": needs_python}
+    metadata = {
+        "choices": tuple(choices),
+        "meanings": choices if isinstance(choices, Mapping) else {},
+        "example": example,
+        "is_bound": is_bound,
+        "needs_python": needs_python,
+    }
     return dataclasses.field(default=default, metadata=metadata)
 
 

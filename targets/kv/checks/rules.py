@@ -34,3 +34,5 @@ REJECTS_MALFORMED: Final = Rule(
 ATOMIC: Final = Rule(
     "atomic", "Concurrent commands take effect one after another.", "linearizability"
 )
+OF_OTHERS: Final = (REPLIES, ACCEPTS, REJECTS, REJECTS_MALFORMED, ATOMIC)
+"""The rules that do not apply to the user's function or class."""

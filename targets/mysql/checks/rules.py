@@ -136,3 +136,8 @@ SECRETS: Final = Rule(
 OWN_ANSWER: Final = Rule(
     "own-answer", "A query never gets the answer to an earlier one.", _PROTOCOL, Severity.SECURITY
 )
+OF_OTHERS: Final = (
+    STATEMENT_TYPES, REPLIES, COMMANDS, CHUNKS, DOCUMENTED_ERRORS, CLIENT_MEMORY, ONE_LITERAL,
+    PARAMETERS, SECRETS, OWN_ANSWER,
+)  # fmt: skip
+"""The rules that do not apply to the user's function or class."""

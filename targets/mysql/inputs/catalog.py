@@ -158,3 +158,8 @@ KEYWORD_NAMES: Final = (
 """The names that contain a keyword. Any other long word might be a reserved one."""
 REMARKS: Final = ("", "c", "a note")
 """The texts of comments that contain nothing to confuse a classifier."""
+
+
+def example(key: str, word: str) -> str:
+    """Return a statement with a first word, or the shortest one of a kind, for `fuzz list`."""
+    return OF_VERB[word] if key == "distinguishes" else min(STATEMENTS[Kind(word)], key=len)

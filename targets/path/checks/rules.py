@@ -48,3 +48,5 @@ CANONICAL: Final = Rule(
     needs=("canonical",),
 )
 OF_RESOLVERS: Final = (CONTAINED, REFUSES_LINKS, FINDS_FILES, DECODES, FINDS, REFUSES, CANONICAL)
+OF_OTHERS: Final = (RANGES,)
+"""The rules that do not apply to the user's function or class."""

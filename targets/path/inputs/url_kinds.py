@@ -77,3 +77,10 @@ HOLES: Final = ("hidden-files", "scripts", "above-root", "backslashes", "encoded
 """The kinds that disclose files or get past filters, so that finding them is never saved."""
 NEED_DECODING: Final = ("encoded-slashes", "any-escapes", "invalid-utf8")
 """The kinds that a resolver does not see if a framework decodes the path for it."""
+
+
+def example(key: str, word: str) -> str:
+    """Return the first URLs of a kind, for `fuzz list`."""
+    if key == "refuses":
+        return ", ".join(REFUSED[word][:2])
+    return ", ".join(f"{url} gives {name}" for url, name in [*FOUND[word].items()][:2])

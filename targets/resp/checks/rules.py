@@ -130,3 +130,8 @@ OWN_REPLY: Final = Rule(
     "CVE-2023-28858",
     Severity.SECURITY,
 )
+OF_OTHERS: Final = (
+    MALFORMED, COSTS, CONTRACT, ERROR_TEXTS, ONE_REPLY, REPLY_DATA, CLIENT_MODES, SUBSCRIBER,
+    OWN_REPLY,
+)  # fmt: skip
+"""The rules that do not apply to the user's function or class."""

@@ -3,8 +3,8 @@
 A word demands these pairs and no others, and its trial runs them all. A saved word therefore holds.
 The statements are simple, so that a bug in one area does not cost the words of another.
 
-Give a new word at least three pairs, and list it in `interface.py` and on the manual page. A
-further pair for an existing word tightens the contracts that users have saved.
+Give a new word at least three pairs, and list it in `interface.py`. A further pair for an existing
+word tightens the promises that users have saved.
 """
 
 from __future__ import annotations
@@ -240,3 +240,11 @@ def _pairs() -> Iterator[tuple[str, list[Pair]]]:
 
 PAIRS: Final = dict(_pairs())
 """The pairs of each promise, which is named `KEY:WORD`."""
+
+
+def example(key: str, word: str) -> str:
+    """Return the first pair of a word, for `fuzz list`."""
+    pair = PAIRS[f"{key}:{word}"][0]
+    if pair.claim is Claim.SPELLED:
+        return "A statement without values keeps its text, apart from case and whitespace."
+    return f"`{pair.first}` and `{pair.second}`".replace("\n", r"\n").replace(WORD_MARKER, "secret")
