@@ -14,7 +14,7 @@ from fuzzfarm.reports.bench.subjects.catalog import SETS, Driver, Package, Packa
 from fuzzfarm.reports.bench.subjects.measuring import HARMLESS, Tool, Verdict
 from fuzzfarm.reports.bench.subjects.projects import Project
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.tests.rule_tables import PARSER_TARGETS
+from fuzzfarm.targets.tests.own_code import PARSER_TARGETS
 from fuzzfarm.triage.tests.fizz import write_wheel
 
 RESOLVER = """\

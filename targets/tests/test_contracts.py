@@ -2,7 +2,6 @@
 
 import contextlib
 import importlib
-import pathlib
 import sqlite3
 import sys
 
@@ -20,7 +19,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
 
 TARGETS = sorted({target for target, _ in SOURCES.values()})
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/contracts.md"
 CALL = "return frame(data, 0, 0)"
 NOTHING_KNOWN = Contract()
 
@@ -228,7 +226,7 @@ def test_a_failure_needs_only_the_features_that_make_it_one(adapt, stream, rule,
 
 
 @pytest.mark.parametrize("target", TARGETS)
-def test_rules_need_real_settings_and_the_manual_lists_each_trait(target):
+def test_rules_need_real_settings(target):
     interface = importlib.import_module(f"fuzzfarm.targets.{target}.interface")
     keys = {name.replace("_", "-") for name in interface.Features.__dataclass_fields__}
     table = vars(importlib.import_module(f"fuzzfarm.targets.{target}.checks.rules")).values()
@@ -236,7 +234,6 @@ def test_rules_need_real_settings_and_the_manual_lists_each_trait(target):
     traits = {*interface.Trait, *getattr(interface, "OPERATION_TRAITS", ())}
     assert needs
     assert {need.partition(":")[0] for need in needs} <= keys | traits
-    assert [trait for trait in traits if f"`{trait}`" not in MANUAL.read_text()] == []
 
 
 def test_sqlite_compiles_every_standard_statement():

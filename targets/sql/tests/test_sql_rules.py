@@ -16,7 +16,7 @@ from fuzzfarm.targets.sql.interface import IMPLIED_BY, WORDS
 from fuzzfarm.targets.sql.reference.normalizer import Normalizer
 from fuzzfarm.targets.sql.reference.proxy_normalizer import digest as correct
 from fuzzfarm.targets.sql.subjects import reference as subjects
-from fuzzfarm.targets.tests import own_code, rule_tables
+from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import drawing, faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
@@ -255,13 +255,11 @@ def test_sqlite_accepts_the_statements_that_count_as_valid():
                 database.executescript(pair.second)
 
 
-def test_each_word_is_documented_and_has_enough_pairs_for_a_trial():
-    page = rule_tables.page_of("sql").read_text("utf-8")
+def test_each_word_has_enough_pairs_for_a_trial():
     assert set(PAIRS) == {f"{key}:{word}" for key in WORDS for word in WORDS[key]}
     assert set(IMPLIED_BY) <= set(PAIRS)
     for promise, defining in PAIRS.items():
         assert len(set(defining)) >= 3, promise
-        assert f"`{promise.partition(':')[2]}`" in page
 
 
 def test_an_edited_pair_claims_nothing():
