@@ -7,6 +7,10 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.cluster.promises.linearizable import STALE_READ
+from fuzzfarm.targets.frontends.cluster.tests.held_cuts import (
+    farm_that_heals_after,
+    minority_read_after_a_write,
+)
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
@@ -25,7 +29,10 @@ def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code
     (tmp_path / "pyproject.toml").write_text(SETTINGS.replace(":Etcd", f":{client}"))
     shutil.copy(EXAMPLES / "etcd_client.py", tmp_path)
     (tmp_path / "schedule").write_text("1 partition leader | others\n8 end")
-    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "schedule", "cluster@etcd")
+    farm = Farm(tmp_path / "home", tmp_path)
+    if client == "Stale":
+        farm = farm_that_heals_after(minority_read_after_a_write, tmp_path)
+    done = farm.fuzz("replay", "schedule", "cluster@etcd")
     assert done.code == code, done.stdout + done.stderr
     assert (STALE_READ in done.stdout) == bool(code)
 
