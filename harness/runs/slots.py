@@ -19,6 +19,7 @@ from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs import short_runs
 from fuzzfarm.harness.runs.job_history import JobHistory
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.shared_budget import SharedBudget
@@ -83,6 +84,9 @@ class Slots:
         self.shared: SharedBudget | None = None
         if options.sharing is not None and options.executions:
             self.shared = SharedBudget(self.jobs, options.executions, options.sharing)
+        self._short_run: short_runs.ShortRun | None = None
+        if short_runs.is_short(jobs, options):
+            self._short_run = short_runs.ShortRun(self.jobs, options, self.turns.ran_s)
         self.give(options.parallel, self.left_s())
 
     def add(self, job: Job, seed_offset: int) -> int:
@@ -187,7 +191,10 @@ class Slots:
         active = self.active()
         while len(active) < slots:
             idle = [index for index in waiting if index not in active]
-            index_next = self.turns.next([index for index in idle if index in owing] or idle)
+            due: Sequence[int] = [index for index in idle if index in owing] or idle
+            if self._short_run is not None:
+                due = self._short_run.preferred(due)
+            index_next = self.turns.next(due)
             if index_next is None:
                 return
             self._start_or_resume(index_next)
@@ -212,12 +219,13 @@ class Slots:
         known = zip(self.subjects, (other.start_s for other in self.jobs), strict=True)
         starts = [(subject, taken_s) for subject, taken_s in known if taken_s is not None]
         same = [taken_s for subject, taken_s in starts if subject == self.subjects[index]]
+        useful_s = self._short_run.test_s if self._short_run else USEFUL_S
         if same and self._fork_servers.group_of(running.job):  # its tests are already collected
-            return left_s > USEFUL_S
+            return left_s > useful_s
         if same:
-            return left_s > min(same) + USEFUL_S
+            return left_s > min(same) + useful_s
         slowest_s = max((taken_s for _, taken_s in starts), default=0.0)
-        return left_s > MARGIN * slowest_s + USEFUL_S
+        return left_s > MARGIN * slowest_s + useful_s
 
     def _start_or_resume(self, index: int) -> None:
         running = self.jobs[index]
