@@ -22,6 +22,8 @@ DEBIAN = {"mariadbd": "mariadb-server", "haproxy": "haproxy"}
 """The Debian and Ubuntu package that provides each program."""
 EVERYTHING = "FUZZ_REQUIRE"
 """The environment variable that, if set to `all`, makes every missing requirement an error."""
+MOST_NAMED = 4
+"""The number of subjects with missing packages beyond which they are only counted."""
 Install = Callable[[Sequence[str]], str]
 """A function that returns the command that installs some packages."""
 
@@ -225,6 +227,10 @@ def _joint_line(jobs: Iterable[tuple[Selected, list[str]]], install: Install) ->
         for (kind, target), group in names.items()
     )
     packages = list(dict.fromkeys(needed))
-    if sum(map(len, names.values())) == 1:
+    count = sum(map(len, names.values()))
+    if count == 1:
         return f"{owners} needs {', '.join(packages)}: {install(packages)}"
+    if count > MOST_NAMED:
+        kinds = " and ".join(dict.fromkeys(f"{kind}s" for kind, _ in names))
+        owners = f"{count} {kinds} of {', '.join(dict.fromkeys(target for _, target in names))}"
     return f"{owners} need packages: {install(packages)}"

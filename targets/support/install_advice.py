@@ -25,6 +25,9 @@ from typing import Any, Final
 from fuzzfarm.targets.support import farm_packages
 
 FARM: Final = "fuzzfarm"
+MOST_PACKAGES: Final = 4
+"""The number of packages of one extra that a command names one by one."""
+_FOR_CONTRIBUTORS: Final = "dev"
 _EXTRA: Final = re.compile(r"(?:\((.*)\) and |(.*) and )?extra == ['\"]([\w.-]+)['\"]")
 
 
@@ -57,8 +60,24 @@ def for_farm(packages: Sequence[str], farm: Installation | None = None) -> str:
     if outdated:
         return f"{for_farm(others, farm)} && {for_project(outdated)}"
     names = set(map(_name, packages))
-    equal = (extra for extra, lines in _extras(farm).items() if set(map(_name, lines)) == names)
-    return _into(farm, packages, next(equal, None))
+    return _into(farm, packages, _extras_for(names, farm))
+
+
+def _extras_for(names: set[str], farm: Installation) -> str | None:
+    """Return the extras that stand for these packages, with commas between them, or None.
+
+    An extra that installs more is chosen only in place of a long list.
+    """
+    extras = {extra: set(map(_name, lines)) for extra, lines in _extras(farm).items()}
+    extras.pop(_FOR_CONTRIBUTORS, None)
+    chosen = []
+    left = set(names)
+    for extra in sorted(extras, key=lambda extra: len(extras[extra])):
+        wanted = extras[extra] & left
+        if wanted and (extras[extra] <= names or len(wanted) > MOST_PACKAGES):
+            chosen.append(extra)
+            left -= wanted
+    return None if left else ",".join(chosen)
 
 
 def for_project(packages: Sequence[str]) -> str:
@@ -94,7 +113,7 @@ def _installation() -> Installation | None:
 
 
 def _into(farm: Installation, packages: Sequence[str], extra: str | None) -> str:
-    """Return the command that installs packages next to the farm. They may make up an extra."""
+    """Return the command that installs packages next to the farm. They may make up extras."""
     if (farm.prefix / "pipx_metadata.json").exists():
         homes = (_data_home() / "pipx", os.path.expanduser("~/.local/pipx"))  # noqa: PTH111
         variable = _variable("PIPX_HOME", farm.prefix.parents[1], *homes)
@@ -119,7 +138,7 @@ def _uv_tool(farm: Installation, packages: Sequence[str], extra: str | None) -> 
         programs = pathlib.Path(tool["entrypoints"][0]["install-path"]).parent
     except (OSError, ValueError, LookupError):
         return None
-    source = _source(farm, sorted({*own.get("extras", ()), *filter(None, [extra])}))
+    source = _source(farm, sorted({*own.get("extras", ()), *(extra.split(",") if extra else ())}))
     is_plain = all(it.keys() <= {"name", "extras", "specifier"} for it in others)
     if not source or not is_plain or tool.keys() & {"constraints", "overrides"}:
         return None

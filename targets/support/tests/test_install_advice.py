@@ -86,6 +86,15 @@ def test_one_subject_is_added_without_the_others(installed):
     assert command.endswith("[s3]' --with 'idna<4' --with 'sqlglot>=30' --python 3.12")
 
 
+def test_many_packages_are_installed_through_their_extras(installed):
+    farm = installed("uv-receipt.toml")
+    names = [f"server{number}" for number in range(6)]
+    with (farm.info / "METADATA").open("a") as file:
+        file.writelines(f"Requires-Dist: {name}; extra == 'subjects'\n" for name in names)
+    command = for_farm([*names, "schemathesis>=4"], farm)
+    assert "my farm[api,s3,subjects]' --with 'idna<4' --python" in command
+
+
 def test_a_requirement_keeps_its_marker(installed):
     command = for_extra("subjects", installed("pipx_metadata.json"))
     assert command.startswith("pipx inject fuzzfarm 'orjson>=3; python_version < ")
