@@ -9,7 +9,8 @@ from typing import Final
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.output import fitting
-from fuzzfarm.harness.output.presentation import layout
+from fuzzfarm.harness.output.presentation import headlines, layout
+from fuzzfarm.harness.output.wording import kind_name
 from fuzzfarm.triage.text import moment
 
 DATE_COLUMNS: Final = 100
@@ -20,30 +21,41 @@ DATE_COLUMNS: Final = 100
 class Table:
     """The table for a terminal of `width` columns.
 
-    Without a terminal, each crash has one line with all columns, which scripts can search.
+    Without a terminal, each line has all columns, which scripts can search. On a terminal, only
+    the verbose table has them, and puts the title on a line of its own.
     """
 
     width: int | None = None
+    is_verbose: bool = False
     fuzzed_width: int = 0
     title_width: int = 0
 
-    def aligned(self, findings: Sequence[Finding]) -> Table:
-        """Return a table whose columns in a pipe are wide enough for these findings."""
-        fuzzed = ["FUZZED", *(finding.fuzzed for finding in findings)]
-        titles = ["FAILURE", *map(_title, findings)]
-        return Table(self.width, max(map(len, fuzzed)), max(map(len, titles)))
+    def aligned(self, rows: Sequence[tuple[Finding, int]]) -> Table:
+        """Return a table whose columns in a pipe are wide enough for these findings and counts."""
+        fuzzed = ["FUZZED", *(finding.fuzzed for finding, _ in rows)]
+        titles = [self._marks(finding, others) + finding.title for finding, others in rows]
+        title_width = max(map(len, ("FAILURE", *titles)))
+        return Table(self.width, self.is_verbose, max(map(len, fuzzed)), title_width)
 
     def header(self) -> str:
         """Return the names of the columns."""
+        if self.width and not self.is_verbose:
+            return f"{'CRASH':<18}  {'STATE':<9}  FAILURE"
         columns = self._columns(("CRASH", "STATE", "KIND", "SEEN", "INPUT", "LAST SEEN", "FUZZED"))
         return columns if self.width else f"{columns}  {'FAILURE':<{self.title_width}}  COMMAND"
 
-    def row(self, crash: Crash, finding: Finding, state: str) -> Iterator[str]:
-        """Yield the lines for the columns and the title of a crash."""
+    def row(self, crash: Crash, finding: Finding, state: str, others: int) -> Iterator[str]:
+        """Yield the lines for a crash. `others` is the number of further crashes in its group."""
+        marks = self._marks(finding, others)
+        if self.width and not self.is_verbose:
+            start = f"{crash.id:<18}  {state:<9}  {marks}"
+            yield start + headlines.fitted(finding, self.width - len(start))
+            return
         size = "-" if finding.reproducer.is_encoded else f"{crash.example.size_bytes} B"
         seen, last = f"{crash.count}×", moment(crash.last_s)
-        columns = self._columns((crash.id, state, finding.kind, seen, size, last, finding.fuzzed))
-        title = _title(finding)
+        kind = kind_name(finding.kind)
+        columns = self._columns((crash.id, state, kind, seen, size, last, finding.fuzzed))
+        title = marks + finding.title
         if self.width is None:
             yield f"{columns}  {title:<{self.title_width}}  {finding.command}"
         else:
@@ -67,8 +79,7 @@ class Table:
             first += f"  {last:<17}"
         return fitting.cut(f"{first}  {fuzzed}", self.width)
 
-
-def _title(finding: Finding) -> str:
-    if finding.certainty == Certainty.POSSIBLE:
-        return f"possible: {finding.title}"
-    return finding.title
+    def _marks(self, finding: Finding, others: int) -> str:
+        """Return what precedes the title. The verbose table has a line for the other crashes."""
+        more = f"(+{others}) " if others and not self.is_verbose else ""
+        return f"{more}possible: " if finding.certainty == Certainty.POSSIBLE else more

@@ -32,7 +32,10 @@ ENGINE = (
     "Use this engine instead of each check's default. atheris mutates bytes. choices mutates "
     "Hypothesis test cases, and can also generate bytes from a check's strategy."
 )
-EXECUTIONS = "Stop each check after N executions. The default one-minute limit then does not apply."
+EXECUTIONS = (
+    "Stop each check after about N executions, in addition to its fixed examples. The default "
+    "one-minute limit then does not apply."
+)
 PLATEAU = (
     "Stop each check once it has fuzzed for DURATION (such as 90s or 5m) without a new branch or "
     "crash, and give its time to the others. The default one-minute limit then does not apply."
@@ -50,7 +53,7 @@ SEED = "Set the random seed to an integer, or to any text such as a commit hash 
 SEEDS = "Also use the files in DIR as seed inputs. Can be repeated."
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
 ALL = "List every crash in the summary, instead of one for each group."
-VERBOSE = "Also print whole values, and each job with its statistics and rejected inputs."
+VERBOSE = "Also print whole values, the promises of your code, and the statistics of each job."
 SAVE = (
     "Write your subject to pyproject.toml, with the optional promises that it keeps. Breaking one "
     "then fails a run. Trying them takes up to a minute more for each subject."
@@ -128,7 +131,9 @@ def command(
 
 
 def _warn(line: str) -> None:
-    click.echo(line, err=True)
+    from fuzzfarm.harness.output import fitting  # most runs start without it
+
+    click.echo(fitting.for_stderr(line), err=True)
 
 
 def _metrics(port: int | None) -> list[Callable[[], Sink]]:

@@ -418,6 +418,8 @@ class JobFinished(NamedTuple):
     """None if the run keeps no history, as a gate does not."""
     rules: tuple[RuleCount, ...] = ()
     activities: tuple[ActivityTime, ...] = ()
+    examples: int = 0
+    """The executions of the target's fixed examples, which `--executions` does not count."""
 
 
 class DifferenceFound(NamedTuple):

@@ -125,6 +125,8 @@ class Item(TypedDict):
     """The evidence that it was tested, or the reason why it was not."""
     exit_code: int
     """The exit code that it asks for, which is 0 if it was tested or is only listed."""
+    lacks_requirement: NotRequired[bool]
+    """Whether a package or a program is missing, which the run has reported at its start."""
     never_succeeded: NotRequired[str]
     """For an operation that was sent but never had status 2xx or 3xx, its most common answer."""
 

@@ -43,6 +43,8 @@ if TYPE_CHECKING:
 
 PLAIN_EVERY_S: Final = 10.0
 """The interval between two plain progress lines of a job, in wall-clock seconds."""
+FIRST_REPORT_S: Final = 3.0
+"""The time for which a job must have run to get such a line."""
 DEATHS_SHOWN: Final = 3
 """The number of worker crashes that are printed for each job. Further ones are only counted."""
 _TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
@@ -145,7 +147,7 @@ class Console:
             self._screen = None
 
     def _line(self, text: str) -> None:
-        text = with_short_names(text)
+        text = fitting.for_stderr(with_short_names(text))
         if self._screen is not None:
             self._screen.print(text)
         else:
@@ -182,9 +184,15 @@ class Console:
         now_s = time.monotonic()
         if self._screen is not None or now_s - self._plain_s.get(row, 0.0) < PLAIN_EVERY_S:
             return
-        self._plain_s[row] = now_s
         jobs = [job for job in self._progress if row_of(job, self._rows) == row]
         progress = total([self._progress[job] for job in jobs])
+        # A job's first report has little more than zeros.
+        if not (progress.scenario or progress.active_s >= FIRST_REPORT_S):
+            return
+        self._plain_s[row] = now_s
+        # A job that is paused does not report the crashes that have been confirmed since.
+        found = sum(self._record.crashes[job] for job in jobs)
+        progress = progress._replace(crashes=max(progress.crashes, found))
         left = "" if self._end_s is None else self._passed()
         text = _progress_text(progress, is_verbose=self._layout.is_verbose)
         self._line(", ".join(filter(None, (f"{row}: {text}", left))))
@@ -201,7 +209,7 @@ class Console:
     def _summary(self, run: RunFinished) -> None:
         record = self._record
         if not self._summarizes:
-            for line in preparation(record):
+            for line in preparation(record, is_verbose=self._layout.is_verbose):
                 self._line(line)
             return
         record.tests = together(job_lines.named_tests(record))
@@ -222,10 +230,10 @@ class Console:
         if run.stop_reason is StopReason.CLUSTER_LOST:  # a longer budget would not help
             return f"{len(idle)} of {len(self._jobs)} jobs did not start: {shown}"
         enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
-        return (
-            f"{len(idle)} of {len(self._jobs)} jobs did not start in time: {shown}; running all "
-            f"of them takes about {enough_s:.0f} s"
-        )
+        late = f"{len(idle)} of {len(self._jobs)} jobs did not start in time"
+        if not self._rows:  # otherwise the line of each target counts its jobs
+            late += f": {shown}"
+        return f"{late}; running all of them takes about {enough_s:.0f} s"
 
 
 def _progress_text(progress: Progress, *, is_verbose: bool) -> str:

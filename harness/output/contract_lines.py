@@ -1,4 +1,4 @@
-"""Shows what a run has learned about the user's subjects. Later runs show only what has changed."""
+"""Shows the promises that the user's subjects keep: in one line, or on request as a table."""
 
 from __future__ import annotations
 
@@ -15,23 +15,59 @@ from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 
 MOST_DETAIL: Final = 400
 MOST_CALLS: Final = 5
-MOST_HARMFUL: Final = 4
+MOST_HARMFUL: Final = 2
+"""The number of possible security bugs that show their call. The others are named."""
 MOST_WORDS: Final = 2
 """The number of words of one feature that get a line each."""
 
 
-def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
-    """Yield the possible security bugs of the subjects, and a table for each that has news."""
+def security_lines(contracts: Sequence[ContractChecked], *, is_verbose: bool) -> Iterator[str]:
+    """Yield the optional promises that the subjects break in a way that may leak data."""
     for contract in contracts:
         title = (
             f"possible security bugs of {short_form(contract.subject)}, unless they are intended"
         )
         yield from _table(title, [*_harmful(contract, is_verbose=is_verbose)])
+
+
+def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
+    """Yield a line for each subject with news, or its table after `-v` or `--save`."""
     for contract in contracts:
-        is_whole = is_verbose or bool(contract.saved_in)
+        if not (is_verbose or contract.saved_in):
+            yield from _news(contract)
+            continue
         others = tuple(result for result in contract.features if not _is_harmful(result))
-        rows = _rows(contract._replace(features=others), is_whole=is_whole, folds=not is_verbose)
-        yield from _table(f"the contract of {short_form(contract.subject)}", [*rows])
+        rows = _rows(contract._replace(features=others), folds=not is_verbose)
+        yield from _table(f"the promises of {short_form(contract.subject)}", [*rows])
+
+
+def _news(contract: ContractChecked) -> Iterator[str]:
+    subject = short_form(contract.subject)
+    if contract.former_shape:
+        if news := [*_changes(contract)]:
+            yield f"{subject}: {'; '.join(news)}"
+    elif contract.features:
+        kept = len(features.held(contract.features))
+        tried = counted(len(contract.features), "optional promise")
+        yield f"{subject} keeps {kept:,} of {tried}; -v lists them"
+
+
+def _changes(contract: ContractChecked) -> Iterator[str]:
+    """Yield a clause for each way in which a subject differs from the last run, or the base."""
+    if contract.former_shape != contract.shape:
+        yield f'its signature has changed from "{contract.former_shape}" to "{contract.shape}"'
+    if contract.lost:
+        setting = features.declaration("lacks", contract.lost)
+        yield f"it no longer provides {', '.join(contract.lost)} (if intended, set {setting})"
+    if contract.gained:
+        yield f"it now provides {', '.join(contract.gained)}"
+    changed = [result for result in contract.features if result["declaration"] in contract.changed]
+    for verdict, verb in ((Holding.DIFFERS, "breaks"), (Holding.HOLDS, "keeps")):
+        results = [result for result in changed if result["verdict"] == verdict]
+        if len(results) > MOST_WORDS:
+            yield f"it {verb} {len(results):,} more optional promises, which -v lists"
+        elif results:
+            yield f"it {verb} the optional {_joined(results)}"
 
 
 def _table(title: str, rows: Sequence[tuple[str, str]]) -> Iterator[str]:
@@ -41,7 +77,11 @@ def _table(title: str, rows: Sequence[tuple[str, str]]) -> Iterator[str]:
         start = f"  {label:<10} "
         indent = " " * (len(start) + 2)
         yield from textwrap.wrap(
-            start + text, WIDTH, subsequent_indent=indent, break_on_hyphens=False
+            start + text,
+            WIDTH,
+            subsequent_indent=indent,
+            break_on_hyphens=False,
+            break_long_words=False,
         )
 
 
@@ -50,15 +90,22 @@ def _is_harmful(result: FeatureResult) -> bool:
 
 
 def _harmful(contract: ContractChecked, *, is_verbose: bool) -> Iterator[tuple[str, str]]:
-    """Yield the rows for the differences that may leak data. The first ones show their call."""
+    """Yield the rows for the differences that may leak data. Each setting shows one call."""
     results = [result for result in contract.features if _is_harmful(result)]
     if not (is_verbose or contract.saved_in):
         results = [result for result in results if result["declaration"] in contract.changed]
-    most = len(results) if is_verbose else MOST_HARMFUL
-    for result in results[:most]:
+    firsts = {_key_of(result): result for result in reversed(results)}
+    shown = [result for result in results if is_verbose or result in firsts.values()]
+    if not is_verbose:
+        shown = shown[:MOST_HARMFUL]
+    for result in shown:
         yield Holding.DIFFERS, f"{result['declaration']}: {_cut(result['detail'])}"
-    if results[most:]:
-        yield Holding.DIFFERS, f"{_joined(results[most:])}; -v shows a call for each"
+    if others := [result for result in results if result not in shown]:
+        yield Holding.DIFFERS, f"{_joined(others)}; -v shows a call for each"
+
+
+def _key_of(result: FeatureResult) -> str:
+    return result["declaration"].partition(" = ")[0]
 
 
 def comparison(contract: ContractChecked) -> Iterator[str]:
@@ -77,30 +124,16 @@ def comparison(contract: ContractChecked) -> Iterator[str]:
         yield f"  no compared input has reached {', '.join(places[:MOST_CALLS])}{more}"
 
 
-def changes(contract: ContractChecked) -> Iterator[str]:
-    """Yield a notice for each change of a subject that was known before."""
-    if not contract.former_shape:
-        return
-    for label, text in _rows(contract, is_whole=False):
-        yield f"the contract of {short_form(contract.subject)}: {label} {text}"
-
-
-def _rows(
-    contract: ContractChecked, *, is_whole: bool, folds: bool = True
-) -> Iterator[tuple[str, str]]:
-    if contract.former_shape not in ("", contract.shape):
-        yield "shape", f'has changed from "{contract.former_shape}" to "{contract.shape}"'
-    elif is_whole or not contract.former_shape:
+def _rows(contract: ContractChecked, *, folds: bool) -> Iterator[tuple[str, str]]:
+    if contract.former_shape in ("", contract.shape):
         yield "shape", contract.shape
-    traits = contract.provides if is_whole else contract.gained
-    if traits:
-        yield "provides", ", ".join(traits)
+    else:
+        yield "shape", f'has changed from "{contract.former_shape}" to "{contract.shape}"'
+    if contract.provides:
+        yield "provides", ", ".join(contract.provides)
     for trait in contract.lost:
         yield "lost", f'{trait}: if that is intended, declare lacks = ["{trait}"]'
-    results = contract.features
-    if not is_whole:
-        results = tuple(result for result in results if result["declaration"] in contract.changed)
-    yield from _features(results, folds=folds)
+    yield from _features(contract.features, folds=folds)
     if contract.saved_in:
         yield "saved", f"{', '.join(contract.saved) or 'nothing new'} in {contract.saved_in}"
 
@@ -109,8 +142,7 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
     alike: dict[tuple[str, str], list[FeatureResult]] = {}
     for result in sorted(results, key=_holding_first):
         verdict = result["verdict"]
-        key = result["declaration"].partition(" = ")[0]
-        common = result["detail"] if verdict == Holding.UNDECIDED else key
+        common = result["detail"] if verdict == Holding.UNDECIDED else _key_of(result)
         alike.setdefault((verdict, common), []).append(result)
     has_folded = False
     for (verdict, common), own in alike.items():

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import collections
 import dataclasses
 import sys
 from collections import Counter
@@ -13,6 +12,7 @@ from fuzzfarm.harness.crashes.cause_groups.severity import Harm
 from fuzzfarm.harness.events.events import PRIVATE, CrashesGrouped, CrashFound, RunFinished
 from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.output import blocked, fitting, packages
+from fuzzfarm.harness.output.presentation import headlines
 from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
@@ -23,17 +23,13 @@ HEADINGS: Final[dict[str, str]] = {
     Harm.EXTREME: "on huge or deep input, or with a high cost",
     Harm.MALFORMED: "only on malformed input",
 }
-_COUNTED_AS: Final[dict[str, str]] = {
-    **HEADINGS,
-    Harm.SECURITY: "about security",
-    Harm.EXTREME: "on extreme input",
-    Harm.LENIENCY: "of leniency",
-}
 OLD: Final = "old (the base has it too)"
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones are shown briefly."""
 FEW: Final = 3
 """The number of groups of built-in targets up to which each keeps its calls, however long."""
+RANKED_LINES: Final = 19
+"""The number of lines for more groups of built-in targets than that."""
 LISTED: Final = 15
 """The number of groups that are shown at all, unless the user asks for every crash."""
 LISTED_TESTS: Final = 60
@@ -50,8 +46,6 @@ class SummaryLayout(NamedTuple):
     """Whether crashes are listed one by one instead of in groups."""
     terminal: int | None = None
     """The number of columns that no line may exceed."""
-    most_ranked: int = sys.maxsize
-    """The number of lines beyond which the least harmful groups of built-in targets are counted."""
 
     @property
     def width(self) -> int:
@@ -66,11 +60,8 @@ class SummaryLayout(NamedTuple):
 
 def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
     """Format a crash as one line, for logs. `old` are the crashes that the base has too."""
-    if found.kind == PRIVATE:
-        return f"{found.crash} {_state(found, old)}: {found.title}"
-    size = "" if found.has_choices else f", {counted(found.size_bytes, 'byte')}"
-    state = _state(found, old)
-    return f"{found.crash} {state}, {found.kind}{size}: {found.title}  {found.replay}"
+    line = f"{found.crash} {_state(found, old)}: {found.title}"
+    return line if found.kind == PRIVATE else f"{line}  {found.replay}"
 
 
 def triage_options(found: CrashFound) -> str:
@@ -118,9 +109,8 @@ def crashes(
     shown = groups if every_crash else groups[: LISTED_TESTS if has_tests else LISTED]
     is_ranked = any(group.harm for group in groups) and not (layout.is_verbose or has_tests)
     if is_ranked:
-        shown = _fitting(record, groups, run.old_crashes, layout)
-    if is_ranked and len(groups) <= FEW:
-        most_lines = sys.maxsize
+        shown = groups if every_crash else _leading(groups)
+        most_lines = sys.maxsize if len(groups) <= FEW else min(most_lines, RANKED_LINES)
     ending = [""] if groups else []
     ending += packages.possible_bugs(
         [[record.found[crash] for crash in group.crashes] for group in possible],
@@ -145,22 +135,10 @@ def crashes(
     yield from ending
 
 
-def _fitting(
-    record: RunRecord, groups: Sequence[CrashesGrouped], old: Collection[str], layout: SummaryLayout
-) -> list[CrashesGrouped]:
-    """Return the groups that fit on the screen below the first. Leniency keeps its lines."""
-    first, *rest = groups
-    lenient = [group for group in rest if group.harm == Harm.LENIENCY]
-    whole = [*fitting.fitted(_whole(record, first, old, layout), layout.terminal)]
-    size = len(whole) + len(lenient) + 2  # the count of the others, and an empty line
-    shown = [first]
-    for group, heading in zip(rest, [*tier_headings(groups)][1:], strict=True):
-        is_lenient = group.harm == Harm.LENIENCY
-        if not is_lenient:
-            size += len(heading) + len([*_briefly(record, group, old, layout)])
-        if is_lenient or size <= layout.most_ranked or len(shown) < WHOLE:
-            shown.append(group)
-    return shown
+def _leading(groups: Sequence[CrashesGrouped]) -> list[CrashesGrouped]:
+    """Return the most harmful groups, and every further one that may be a security bug."""
+    further = (group for group in groups[WHOLE:] if group.harm == Harm.SECURITY)
+    return [*groups[:WHOLE], *further]
 
 
 def _count_line(
@@ -170,8 +148,10 @@ def _count_line(
     option = triage_options(record.found[groups[0].crashes[0]])
     total = sum(len(group.crashes) for group in groups)
     left = [group for group in groups if group not in shown]
-    if tiers := by_tier(left):
-        return f"{counted(len(left), 'more group')}{tiers}; see `triage list{option}`"
+    if any(group.harm for group in left):
+        valid = sum(group.harm == Harm.VALID for group in left)
+        tiers = f", with {valid:,} more {HEADINGS[Harm.VALID]}" if valid else ""
+        return f"`triage list{option}` shows all {len(groups):,} groups ({total:,} crashes){tiers}"
     counts = f"{total:,} crashes in {counted(len(groups), 'group')}"
     if left:
         counts += f", of which the last {len(left):,} are not shown"
@@ -226,7 +206,8 @@ def _briefly(
     first, *others = (record.found[crash] for crash in group.crashes)
     finding, further = _findings(record, group)
     if finding is not None and group.harm and not layout.is_verbose:
-        yield group_line(group, finding, _age(first, old), layout.width)
+        line = group_line(group, finding, _age(first, old), layout.width)
+        yield from fitting.fitted([line], layout.terminal)
         return
     if layout.is_verbose or finding is None:
         yield crash_line(first, old)
@@ -308,9 +289,15 @@ def evidence_lines(group: CrashesGrouped, most: int | None = None) -> Iterator[s
 
 def blocked_attempts(record: RunRecord) -> Iterator[str]:
     """Yield the attempts that the sandbox blocked, and crashes that it may have caused."""
-    for job, attempt in record.blocked:
-        others = [other for _, other in record.blocked]
-        yield from blocked.lines(job, attempt, others, record.full_names.get(job, job))
+    attempts = [attempt for _, attempt in record.blocked]
+    blocks = [
+        [*blocked.lines(job, attempt, attempts, record.full_names.get(job, job))]
+        for job, attempt in record.blocked
+    ]
+    for number, (*lines, advice) in enumerate(blocks, 1):
+        yield from lines
+        if number == len(blocks) or blocks[number][-1] != advice:  # the same advice is given once
+            yield advice
     doubts = [line for found in record.found.values() if (line := blocked.doubt(found))]
     yield from doubts
     if record.blocked or doubts:
@@ -321,12 +308,11 @@ def group_line(group: CrashesGrouped, finding: Finding, age: str, width: int) ->
     """Return the one line of a group whose first crash has this finding and this age."""
     others = len(group.crashes) - 1
     more = f" (+{others})" if others else ""
+    start = f"{finding.crash}  {age}{more}: "
     if group.harm == Harm.LENIENCY:
         name = finding.package.partition(" ")[0] or finding.function or finding.fuzzed
-        text = f"{age}{more}: {name} tolerates malformed input"
-    else:
-        text = f"{age}{more}: {finding.headline or finding.title}"
-    return fitting.cut(f"{finding.crash}  {text}", width)
+        return f"{start}{name} tolerates malformed input"
+    return start + headlines.fitted(finding, width - len(start))
 
 
 def tier_headings(groups: Sequence[CrashesGrouped]) -> Iterator[list[str]]:
@@ -337,10 +323,3 @@ def tier_headings(groups: Sequence[CrashesGrouped]) -> Iterator[list[str]]:
         begins = has_tiers and group.harm != previous and group.harm in HEADINGS
         yield [f"{HEADINGS[group.harm]}:"] if begins else []
         previous = group.harm
-
-
-def by_tier(groups: Sequence[CrashesGrouped]) -> str:
-    """Count some groups by their tiers, as in ` (2 on valid input)`, if they have tiers."""
-    counts = collections.Counter(group.harm for group in groups if group.harm in _COUNTED_AS)
-    parts = ", ".join(f"{count:,} {_COUNTED_AS[harm]}" for harm, count in counts.items())
-    return f" ({parts})" if parts else ""

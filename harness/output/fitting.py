@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import re
 import shutil
+import sys
 import textwrap
 import unicodedata
 from collections.abc import Iterable, Iterator, Sequence
@@ -16,7 +17,12 @@ FEWEST_COLUMNS = 30
 LEAST_VALUE: Final = 24
 """The fewest characters that are shown of a value, even if its label fills the line."""
 _COMMAND: Final = re.compile(r"\s*(?:next: )?(?:fuzz|triage|reports) [a-z]+(?: |$)")
-_QUOTED_COMMAND: Final = re.compile(r"`(?:fuzz|triage|reports) [^`]+`")
+_QUOTED_COMMAND: Final = re.compile(
+    r"`(?:fuzz|triage|reports) [^`]+`|(?<=: )[^:]*\b(?:pip install|tool install|pipx inject) .*"
+)
+"""One of our commands within a sentence, or an installation at its end."""
+_LOOSE_END: Final = re.compile(r"(?:[,:]| (?:an?|the|and|or|of|with|given)\b)+$")
+"""The words that mean nothing once those after them are cut."""
 
 
 class Whole(str):
@@ -36,9 +42,10 @@ def columns() -> int | None:
     return max(found, FEWEST_COLUMNS) if found else None
 
 
-def rows() -> int | None:
-    """Return the height of stdout's terminal, or that in the variable LINES, if there is one."""
-    return shutil.get_terminal_size((0, 0)).lines or None
+def for_stderr(text: str) -> str:
+    """Return a notice, divided between words if it goes to a terminal, which would split them."""
+    width = (columns() or USUAL_COLUMNS) if sys.stderr.isatty() else None
+    return "\n".join(fitted([text], width))
 
 
 def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
@@ -67,9 +74,9 @@ def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
 def _wrapped(line: str, width: int) -> Iterator[str]:
     """Divide prose between words. A quoted command counts as one word, and is never divided."""
     indent = " " * min(len(line) - len(line.lstrip(" ")) + 2, width // 2)
-    tied, count = _QUOTED_COMMAND.subn(lambda found: found[0].replace(" ", "\0"), line)
+    tied = _QUOTED_COMMAND.sub(lambda found: found[0].replace(" ", "\0"), line)
     for part in textwrap.wrap(
-        tied, width, subsequent_indent=indent, break_on_hyphens=False, break_long_words=not count
+        tied, width, subsequent_indent=indent, break_on_hyphens=False, break_long_words=False
     ):
         yield part.replace("\0", " ")
 
@@ -93,6 +100,23 @@ def _continued(command: str, width: int) -> Iterator[str]:
 def cut(text: str, width: int) -> str:
     """Return the text, or its beginning and `…` if it is too long."""
     return text if len(text) <= width else f"{text[: max(width - 1, 0)]}…"
+
+
+def cut_after(kept: str, rest: str, width: int) -> str:
+    """Return all of `kept`, and as many whole words of `rest` as fit, with `…` for the others.
+
+    >>> cut_after("a wrong sum", ", given a large number", 28)
+    'a wrong sum, given a large …'
+    >>> cut_after("a wrong sum", ", given a large number", 12)
+    'a wrong sum'
+    """
+    if not rest or len(kept + rest) <= width:
+        return kept + rest
+    room = width - len(kept) - 1
+    if room <= 0:
+        return kept
+    words, _, _ = rest[:room].rpartition(" ")
+    return f"{kept}{_LOOSE_END.sub('', words)} …"
 
 
 def without_middle(text: str, width: int) -> str:

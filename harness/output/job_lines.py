@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events.events import JobFinished, SuiteTestFinished
 from fuzzfarm.harness.events.records import RejectionCount
-from fuzzfarm.harness.output import outlook, packages, rejections, trends
+from fuzzfarm.harness.output import fitting, outlook, packages, rejections, trends
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
@@ -22,6 +21,8 @@ from fuzzfarm.targets.toolkit.remarks import QUESTION, UNCHECKED
 
 MOST_ALIKE: Final = 3
 """The number of jobs or tests with the same remark that still get a line each."""
+MOST_PROBLEMS: Final = 6
+"""The number of lines about jobs that tested nothing which leave a finding on the screen."""
 WIDTH: Final = 100
 _CHECK_OR_LANE: Final = re.compile(r":[\w-]+(?=@)|#\d+$")
 
@@ -40,7 +41,8 @@ def brief(record: RunRecord) -> Iterator[str]:
         notes: dict[str, str] = {}
         for job, end in zip(lanes, ends, strict=True):
             notes = dict.fromkeys(_remarks_in(end).splitlines(), job) | notes
-        remarks += [(job, line) for job in lanes for line in notes if notes[line] == job]
+        if check not in record.rows or lanes[0] not in record.references:
+            remarks += [(job, line) for job in lanes for line in notes if notes[line] == job]
         of_package = (*packages.recorded_tests(ends), *packages.left_out(ends))
         remarks += [(check, line.strip()) for line in of_package]
     # The results of scenarios are what their suite is run for.
@@ -77,8 +79,7 @@ def _unchecked(remarks: Sequence[tuple[str, str]]) -> Iterator[str]:
         if UNCHECKED in text
     )
     for subject, text in found:
-        line = f"{subject}: {text}"
-        yield from textwrap.wrap(line, WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+        yield from fitting.fitted([f"{subject}: {text}"], WIDTH)
 
 
 def subject_of(job: str) -> str:
@@ -108,7 +109,8 @@ def shared_lines(record: RunRecord) -> Iterator[str]:
         checks = [check for check, label in record.rows.items() if label == row]
         jobs = [job for check in checks for job in finished.get(check, ())]
         if not jobs:
-            continue  # other lines report why none of them ran
+            yield f"{row}: 0 of {counted(len(checks), 'job')}"
+            continue
         counts: Counter[str] = Counter()
         tested = set()
         for job in jobs:
@@ -149,7 +151,10 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
     remarks = list(dict.fromkeys(remarks))
     lines = [*record.omissions.lines()]
     if record.rows and not is_verbose:
-        lines += _folded(remarks, "job")
+        folded = [*_folded(remarks, "job")]
+        lines += folded[:MOST_PROBLEMS]
+        if folded[MOST_PROBLEMS:]:
+            lines.append(f"{counted(len(folded) - MOST_PROBLEMS, 'more problem')}; -v lists all")
     else:
         lines += (f"{job}: {text}" for job, text in remarks)
     return map(with_short_names, lines)
@@ -197,7 +202,11 @@ def _totals(record: RunRecord, lanes: list[str]) -> Iterator[str]:
     ends = [record.finished[job] for job in lanes]
     executions = sum(end.executions for end in ends)
     active_s = max(end.active_s for end in ends)
-    yield f"{counted(executions, ends[0].unit)} in {active_s:.1f} s"
+    examples = sum(end.examples for end in ends)
+    count = counted(executions - examples, ends[0].unit)
+    if examples:
+        count += f" and {counted(examples, 'fixed example')}"
+    yield f"{count} in {active_s:.1f} s"
     if ends[0].unit != "execution":
         return
     if reached := packages.reached(ends):
@@ -324,7 +333,7 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
         failing = len(test.failures)
         yield (
             f"{test.test}: {counted(test.executions, 'execution')} in {test.active_s:.1f} s"
-            + (f", {test.features} features" if test.features else "")
+            + (f", {test.features} coverage features" if test.features else "")
             + (f", {counted(failing, 'distinct failure')}" if failing else "")
             + (f"; {test.note}" if test.note else "")
         )

@@ -33,14 +33,6 @@ def shared_rows(full_names: Mapping[str, str]) -> dict[str, str]:
     return {name: row for name, row in rows.items() if sizes[row] > 1}
 
 
-def arranged(findings: Sequence[str], jobs: Sequence[str], ending: Sequence[str]) -> list[str]:
-    """Return a summary. Its findings come first, unless the jobs would push them off the screen."""
-    lines = [*findings, *jobs, *ending]
-    if findings and len(jobs) >= MOST_ROWS and len(lines) > VISIBLE_LINES:
-        return [*jobs, "", *findings, *ending]
-    return lines
-
-
 def row_of(job: str, rows: Mapping[str, str]) -> str:
     """Return the label of a job's line of progress."""
     return rows.get(job.partition("#")[0], job)

@@ -13,13 +13,14 @@ from rich.table import Table
 from rich.text import Text
 
 from fuzzfarm.harness.events.events import CrashFound, Progress
+from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.job_rows import row_of, total
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.targets.support import status_line
 from fuzzfarm.targets.support.output_streams import printable, unguarded
 
-LATEST: Final = 5
+LATEST: Final = 4
 """The number of most recent crashes that are shown."""
 COLUMNS: Final = ("executions", "per s", "branches", "inputs", "crashes", "slowest")
 """The titles of the columns after the job's name."""
@@ -77,10 +78,11 @@ class Screen:
         latest = sorted(firsts.values(), key=_is_minor)[:LATEST]
         *_, activity = (self._passed(), *status_line.phases[self._outer_phases :])
         head = f"{activity}, {counted(len(crashes), 'crash', 'es')}"
-        rows = max(self._terminal.height - len(latest) - 6, 3)
-        lines = [Text(printable(f"{found.crash} {found.title}")) for found in latest]
-        for line in lines:
+        titles = (printable(f"{found.crash} {found.title}") for found in latest)
+        lines = [*map(Text, fitting.fitted(titles, self._terminal.width))]
+        for line in lines:  # a single word may be wider than the terminal
             line.truncate(self._terminal.width, overflow="ellipsis")
+        rows = max(self._terminal.height - len(lines) - 6, 3)
         return Group(Text(head), self._table(rows), *lines)
 
     def _table(self, rows: int) -> Table:

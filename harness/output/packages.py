@@ -35,7 +35,8 @@ def possible_bugs(
     yield f"{heading}:"
     for first, *others in groups[:MOST_POSSIBLE]:
         more = f" (and {len(others)} more)" if others else ""
-        yield fitting.cut(f"  {first.crash}  {first.title}", width - len(more)) + more
+        symptom, colon, message = f"  {first.crash}  {first.title}".partition(": ")
+        yield fitting.cut_after(symptom, colon + message, width - len(more)) + more
         if call := calls.get(first.crash):
             yield fitting.Whole(f"    {call}")
     if hidden := groups[MOST_POSSIBLE:]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections import Counter
 
 from fuzzfarm.harness.events.events import (
@@ -37,6 +38,7 @@ class RunRecord:
     command: str = ""
     fail_on: tuple[str, ...] = USUAL_KINDS
     prepared_s: float | None = None
+    budget_s: float = math.inf
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
     found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
@@ -111,6 +113,7 @@ class RunRecord:
         self.selections = started.selections
         self.command = started.command
         self.prepared_s = started.prepared_s
+        self.budget_s = started.budget_s
         if started.fail_on is not None:
             self.fail_on = started.fail_on
         self.short_names = shortened(started.jobs)

@@ -37,47 +37,47 @@ from fuzzfarm.targets.toolkit import front_ends
 SCREEN_LINES: Final = 40
 """The length of a summary beyond which further crashes are shown briefly."""
 MOST_SELECTIONS: Final = 3
+NOTICEABLE_S: Final = 3.0
+"""The time in addition to the budget from which the summary accounts for it."""
 
 
 def summary(
     record: RunRecord, run: RunFinished, layout: findings.SummaryLayout, remarks: Sequence[str] = ()
 ) -> Iterator[str]:
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
-    lines = [*findings.blocked_attempts(record)]
+    lines = [*contract_lines.security_lines(record.contracts, is_verbose=layout.is_verbose)]
+    lines += findings.blocked_attempts(record)
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
-    contracts = [*contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)]
-    lines += contracts
+    promises = [*contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)]
+    lines += promises
     lines += job_lines.against_history(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
-    lines += account_lines.never_planned(record.items, record.omissions.reasons)
-    lines += [*remarks, *_tested_code(record), *preparation(record)]
+    # The first line of the run has named the missing packages, and they are no jobs to count.
+    items = [it for it in record.items if layout.is_verbose or not it.get("lacks_requirement")]
+    lines += account_lines.never_planned(items, record.omissions.reasons)
+    lines += [*remarks, *_tested_code(record)]
+    lines += preparation(record, is_verbose=layout.is_verbose)
     shown = record.omissions.reasons | {test.note for test in record.tests}
-    ending = [*account_lines.lines(record.items, shown)]
-    ending += [*open_crashes.of_run(record, run), _last(run)]
+    lines += account_lines.lines(items, shown)
+    lines += [*open_crashes.of_run(record, run), _last(record, run)]
     if command := _next_command(record, run):
-        ending.append(f"next: {command}")
-    lines, ending = ([*fitting.fitted(part, layout.terminal)] for part in (lines, ending))
-    # A contract is shown only once, and must not cost the crashes their details.
-    used = len(lines) - len(contracts)
-    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - used
-    most = sys.maxsize if layout.is_verbose else room - len(ending)
-    screen = (fitting.rows() or SCREEN_LINES + 1) - 1  # the prompt takes a line
-    layout = layout._replace(most_ranked=screen - used - len(ending))
-    found = [*fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)]
-    if layout.is_verbose:
-        yield from (*found, *lines, *ending)
-    else:
-        yield from job_rows.arranged(found, lines, ending)
+        lines.append(f"next: {command}")
+    lines = [*fitting.fitted(lines, layout.terminal)]
+    # The table of promises is shown on request, and must not cost the crashes their details.
+    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES + len(promises)
+    most = sys.maxsize if layout.is_verbose else room - len(lines)
+    yield from fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)
+    yield from lines
 
 
-def preparation(record: RunRecord) -> Iterator[str]:
-    """Yield the line about the time before the jobs started, if that is known."""
-    if record.prepared_s is not None:
+def preparation(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str]:
+    """Yield the line about the time before the jobs started, if the user has had to wait."""
+    if record.prepared_s is not None and (is_verbose or record.prepared_s >= NOTICEABLE_S):
         yield f"the preparation took {record.prepared_s:.1f} s, which the budget does not count"
 
 
 def _tested_code(record: RunRecord) -> list[str]:
-    """Return the lines that state whose code the jobs of built-in targets have tested."""
+    """Return the lines that state whose code the jobs have tested, unless it is all the user's."""
     jobs = {
         record.full_names.get(job, job)
         for job, end in record.finished.items()
@@ -87,9 +87,10 @@ def _tested_code(record: RunRecord) -> list[str]:
     if all(front_ends.of(name).is_internal for name in names):
         return []
     try:
-        return tested_code.lines(select(names, discover(names=names_in(names))))
+        lines = tested_code.lines(select(names, discover(names=names_in(names))))
     except FarmError:  # the project has changed during the run
         return []
+    return [line for line in lines if line != f"tested {tested_code.OWN}"]
 
 
 def _next_command(record: RunRecord, run: RunFinished) -> str:
@@ -138,7 +139,7 @@ def _is_coverable(job: str) -> bool:
         return False
 
 
-def _last(run: RunFinished) -> str:
+def _last(record: RunRecord, run: RunFinished) -> str:
     def only_possible(crashes: tuple[str, ...]) -> str:
         count = len({*crashes} & {*run.possible_crashes})
         return f" ({count} only possible)" if count else ""
@@ -151,7 +152,11 @@ def _last(run: RunFinished) -> str:
     parts += [f"{len(run.old_crashes)} of them old"] if run.old_crashes else []
     parts += [f"{len(run.flaky_crashes)} flaky"] if run.flaky_crashes else []
     parts += [f"{len(run.fixed_crashes)} fixed"] if run.fixed_crashes else []
-    return f"{', '.join(parts)}; stopped after {run.wall_s:.1f} s because {_reason(run)}"
+    ending = f"stopped after {run.wall_s:.1f} s because {_reason(run)}"
+    extra_s = run.wall_s - record.budget_s
+    if run.stop_reason is StopReason.BUDGET and extra_s >= NOTICEABLE_S:
+        ending = f"stopped after the budget of {record.budget_s:g} s, and {extra_s:.0f} s to finish"
+    return f"{', '.join(parts)}; {ending}"
 
 
 def _reason(run: RunFinished) -> str:

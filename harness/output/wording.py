@@ -18,6 +18,11 @@ def counted(count: int, thing: str, ending: str = "s") -> str:
     return f"{count:,} {thing}{'' if count == 1 else ending}"
 
 
+def kind_name(kind: str) -> str:
+    """Return the word for a kind of crash. Stored crashes and JSON call a violation `oracle`."""
+    return "violation" if kind == "oracle" else kind
+
+
 def slowest(slowest_s: float) -> str:
     """Format the duration of the slowest execution, or an upper bound if none was measured."""
     return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"

@@ -48,6 +48,11 @@ def of_mistake(mistake: Mistake) -> Item:
     return not_tested(Owed.JOB, mistake.name, str(mistake.error), mistake.error.exit_code)
 
 
+def of_missing(line: str) -> Item:
+    """Return the item for a line about optional subjects whose requirements are not met."""
+    return {**left_out(line), "lacks_requirement": True}
+
+
 def left_out(line: str) -> Item:
     """Return the item for a line `NAME: REASON` about something that could not become a job."""
     name, _, reason = line.removeprefix("left out: ").partition(": ")

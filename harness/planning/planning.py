@@ -168,7 +168,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     plan = _with_inputs(Plan(home, jobs, options), arguments)
     # Whatever could not become a job stays in the account, so that the run cannot pass over it.
     lost = broken_targets(registry, () if is_default else selections)
-    plan = _with_missing(plan, (*unusable, *missing), lost, mistakes)
+    plan = _with_missing(plan, unusable, missing, lost, mistakes)
     return with_project(plan, registry, is_whole=is_default)
 
 
@@ -180,7 +180,7 @@ def _require_saveable(jobs: Sequence[Job], executions: int | None) -> None:
         raise FarmError("--save needs a run that fuzzes: remove -runs=0 and the input files")
     if not any(job.has_contract for job in jobs):
         raise FarmError(
-            "--save stores the contract of your own function or class, but none is selected: "
+            "--save stores the promises of your own function or class, but none is selected: "
             "name it, as in fuzz run resp@mylib:parse --save"
         )
     saved_subjects.require_writable()
@@ -247,16 +247,21 @@ def _chosen(
 
 
 def _with_missing(
-    plan: Plan, lines: Sequence[str], broken: Sequence[Broken], mistakes: Sequence[Mistake]
+    plan: Plan,
+    unusable: Sequence[str],
+    missing: Sequence[str],
+    broken: Sequence[Broken],
+    mistakes: Sequence[Mistake],
 ) -> Plan:
     """Return the plan with an item for all that could not become a job."""
-    if not (lines or broken or mistakes):
+    if not (unusable or missing or broken or mistakes):
         return plan
     from fuzzfarm.harness.planning import obligations  # the events would delay the first worker
 
     return plan._replace(
         omitted=[
-            *map(obligations.left_out, lines),
+            *map(obligations.left_out, unusable),
+            *map(obligations.of_missing, missing),
             *map(obligations.of_broken, broken),
             *map(obligations.of_mistake, mistakes),
         ]

@@ -196,7 +196,9 @@ class RunRequest:
                 "e.g. --until-plateau 5m"
             )
         if self.save and self.cluster is not None:
-            raise FarmError("--save tries the features on this machine: remove --distribute")
+            raise FarmError(
+                "--save tries the optional promises on this machine: remove --distribute"
+            )
         if self.jobs is not None and self.jobs < 1:
             raise FarmError(f"--jobs {self.jobs}: give a number of 1 or more")
         if not set(self.fail_on) <= {*CRASH_KINDS, POSSIBLE}:

@@ -51,6 +51,12 @@ class Limit:
         stored = self.stored * (processes - self._earlier_processes)
         return self._executions + stored + max(repeated, self._earlier_executions)
 
+    def uncounted(self, executions: int, processes: int) -> int:
+        """Return how many of these executions were of stored inputs, in addition to the limit."""
+        if self._executions is None:
+            return 0
+        return min(self.stored * processes, max(executions - self._executions, 0))
+
     def expected(self, processes: int) -> int:
         """Return the executions that the job is likely to have at its end, or 0 without a limit."""
         if self.of_tests is not None:

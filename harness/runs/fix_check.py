@@ -61,6 +61,8 @@ class FixCheck:
     passing: int = 0
     """The number of its inputs that have passed."""
     searched: int = 0
+    cost: int = 1
+    """The number of executions that each of the `searched` inputs counts as."""
     obstacle: str = ""
     """The reason why there was no search."""
 
@@ -69,7 +71,9 @@ class FixCheck:
         """The evidence for a fix, as a clause."""
         passed = f"{counted(self.passing, 'stored input')} passed"
         if self.searched:
-            return f"{passed}, and so did a search of {counted(self.searched, 'execution')}"
+            executions = counted(self.searched * self.cost, "execution")
+            cases = f" ({counted(self.searched, 'test case')})" if self.cost > 1 else ""
+            return f"{passed}, and so did a search of {executions}{cases}"
         return f"{passed}; the verdict rests on replays, because {self.obstacle}"
 
 
@@ -165,6 +169,7 @@ def _search(home: Home, job: Job, checks: Sequence[FixCheck], effort: Effort) ->
     result = fix_search.search(home, job, wanted, effort.executions, effort.end_s)
     for each in checks:
         each.failed, each.searched = result.found.get(each.crash.id), result.executions
+        each.cost = fix_search.execution_cost(job)
         if not result.executions:
             each.obstacle = result.obstacle or "the search ran no input"
         if each.failed is None and each.crash.id in result.unconfirmed:

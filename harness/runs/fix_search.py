@@ -77,6 +77,13 @@ def obstacle(job: Job, crash: Crash) -> str:
     return ""
 
 
+def execution_cost(job: Job) -> int:
+    """Return the number of executions that one input of this job counts as."""
+    if job.server_names or job.selected.subject.is_application:
+        return SERVER_COST
+    return job.engine.capabilities.execution_cost
+
+
 def search(
     home: Home, job: Job, crashes: Sequence[Crash], executions: int, end_s: float = math.inf
 ) -> FixSearchResult:
@@ -85,9 +92,7 @@ def search(
     The search ends early at the monotonic time `end_s`.
     """
     (job,) = planning.with_recordings([dataclasses.replace(job, focus="", comparison="")], str)
-    cost = job.engine.capabilities.execution_cost
-    if job.server_names or job.selected.subject.is_application:
-        cost = SERVER_COST
+    cost = execution_cost(job)
     with temporary_folder("search-", home.runs) as folder:
         seeds = _write_seeds(folder / "witnesses", job, crashes)
         options = Options(

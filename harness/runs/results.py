@@ -121,6 +121,7 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
         activities=totals.activities(running.start_s or 0.0, active_s),
         api=totals.api,
         rules=rule_counts(totals.rules),
+        examples=running.limit.uncounted(totals.executions, running.restarts + 1),
     )
 
 

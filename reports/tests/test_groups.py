@@ -121,9 +121,12 @@ def test_triage_lists_and_shows_groups(home, ids, capsys):
         assert code == 0
         return out
 
-    rows, _, evidence = triage("list").partition(f"\n  {MORE}\n")
+    rows, _, evidence = triage("list", "-v").partition(f"\n  {MORE}\n")
     assert re.findall(r"(?m)^crash-\w+", rows) == ids[:2]
     assert "value is out of range" in evidence
+    _, first, second = triage("list").splitlines()
+    assert [first[:18], second[:18]] == ids[:2]
+    assert (first + second).count(f"(+{len(ids) - 2}) ") == 1
     assert sorted(line[:18] for line in triage("list", "--all").splitlines()[1:]) == sorted(ids)
     record = json.loads(triage("list", "--json"))
     assert {it["id"]: it["group"] for it in record["crashes"]} == {

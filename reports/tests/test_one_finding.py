@@ -132,7 +132,7 @@ def outputs(home, crash):
     (details,) = json.loads(zlib.decompress(base64.b64decode(packed)))
     sarif = json.loads(printed(triage, "export", "--format", "sarif"))
     return texts | {
-        "list": printed(triage, "list"),
+        "list": printed(triage, "list", "-v"),
         "show": printed(triage, "show", crash.id),
         "report": printed(reports, "build"),
         "table": html.unescape(page.partition("<main>")[2].partition("</main>")[0]),
@@ -199,11 +199,15 @@ def test_the_list_has_a_header_and_fits_the_terminal(home, monkeypatch, width):
     for kind in KINDS.values():
         stored(home, kind)
     monkeypatch.setenv("COLUMNS", str(width))
-    lines = printed(triage, "list").splitlines()
+    lines = printed(triage, "list", "-v").splitlines()
     assert lines[0].split()[:3] == ["CRASH", "STATE", "KIND"]
     assert max(map(len, lines)) <= width
     assert not [line for line in lines if "curl" in line and "…" in line]
     assert lines[-1].startswith("next: triage show crash-")
+    header, *rows, _ = printed(triage, "list").splitlines()
+    assert header.split() == ["CRASH", "STATE", "FAILURE"]
+    assert max(map(len, rows)) <= width
+    assert [row[:18] for row in rows] == [line[:18] for line in lines if line.startswith("crash-")]
 
 
 def test_prose_is_not_wrapped_inside_a_command():

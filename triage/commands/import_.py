@@ -191,4 +191,6 @@ def _record(account: ImportAccount, store: Home) -> dict[str, Any]:
 
 
 def _line(crash: Crash, home: pathlib.Path | None) -> str:
-    return "\n".join(Table().row(crash, presenting.of_crash(crash, home_option(home)), crash.state))
+    return "\n".join(
+        Table().row(crash, presenting.of_crash(crash, home_option(home)), crash.state, 0)
+    )

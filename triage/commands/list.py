@@ -7,6 +7,7 @@ import fnmatch
 import json
 import pathlib
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import click
 
@@ -43,6 +44,13 @@ from fuzzfarm.triage.text import safe
     help="List every crash, the most recently seen last, instead of one for each group.",
 )
 @click.option(
+    "--verbose",
+    "-v",
+    "is_verbose",
+    is_flag=True,
+    help="Also show each group's location, reproducer and evidence.",
+)
+@click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
@@ -58,9 +66,9 @@ def command(
     target: str,
     state: str | None,
     every_crash: bool,
-    home: pathlib.Path | None,
     as_json: bool,
     is_compact: bool,
+    **given: Any,
 ) -> int:
     """List the stored crashes in groups by probable cause, the most severe first.
 
@@ -69,8 +77,7 @@ def command(
       triage list                          # list one crash of each group
       triage list --all --state confirmed  # list every confirmed crash
 
-    Each group is shown as its simplest crash with the location and the reproducer, followed by the
-    number of other crashes, the evidence and the most suspicious lines.
+    Each group has one line, which shows its simplest crash. "(+2)" counts its other crashes.
 
     Suggestions to merge crashes are printed on stderr. Damaged crash folders are also reported
     there, and make the exit code 2.
@@ -78,6 +85,7 @@ def command(
     With --json, the output is {"crashes": […], "groups": […], "alike": […], "problems": […]}, and
     has every crash.
     """
+    home = given["home"]
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)
     named = _named_by(target)
@@ -115,7 +123,7 @@ def command(
         }
         click.echo(json.dumps(record, indent=1))
     else:
-        table = Table(fitting.columns())
+        table = Table(fitting.columns(), given["is_verbose"])
         lines = _lines(table, chosen, None if every_crash else groups, home_option(home))
         for text in fitting.fitted(lines, table.width):
             click.echo(text)
@@ -167,10 +175,13 @@ def _lines(
         kept = ([crash for crash in group.members if crash.id in states] for group in groups)
         rows = [(group, members) for group, members in zip(groups, kept, strict=True) if members]
     examples = [presenting.all_examples(members[0], options) for _, members in rows]
-    table = table.aligned([findings[0] for findings in examples])
+    counts = (len(members) - 1 for _, members in rows)
+    table = table.aligned([*zip((findings[0] for findings in examples), counts, strict=True)])
     yield table.header()
     for (group, (first, *others)), (finding, *further) in zip(rows, examples, strict=True):
-        yield from table.row(first, finding, states[first.id])
+        yield from table.row(first, finding, states[first.id], len(others))
+        if not table.is_verbose:
+            continue
         if group or finding.reproducer.test:
             yield from table.details(finding)
         if finding.reproducer.test:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import sys
 import time
+from collections.abc import Iterator
 
 import click
 
@@ -13,9 +15,12 @@ from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import stored_meanings
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import layout, presenting
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
@@ -23,9 +28,10 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.minimize.jobs import MinimizeOptions, MinimizeProgress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
-from fuzzfarm.triage.text import replay_command, safe
+from fuzzfarm.triage.text import replay_command
 
 PRINT_EVERY_S = 1.0
+_ESCAPE = re.compile(r"\\(?:x..|u....|.)")
 
 
 @click.command("minimize")
@@ -81,13 +87,13 @@ def command(
     options = MinimizeOptions(seconds=seconds)
     if parallel is not None:
         options = MinimizeOptions(seconds=seconds, parallel=parallel)
-    done = minimize_crash(
-        store, discover(), crash, options, _ProgressPrinter(len(crash.data)).progress
-    )
-    click.echo(json.dumps(_record(done)) if as_json else _line(done, home))
-    finding = presenting.of_crash(done.crash)
-    if not as_json and done.result.reproducible and finding.reproducer.is_session:
-        for line in fitting.indented(layout.report(finding)):
+    has_calls = presenting.of_crash(crash).reproducer.is_session
+    printer = _ProgressPrinter(None if has_calls else len(crash.data))
+    done = minimize_crash(store, discover(), crash, options, printer.progress)
+    if as_json:
+        click.echo(json.dumps(_record(done)))
+    else:
+        for line in fitting.fitted(_lines(done, crash, home), fitting.columns()):
             click.echo(line)
     for other in done.others:
         click.echo(f"also found while minimizing: {other}", err=True)
@@ -99,7 +105,8 @@ def command(
 class _ProgressPrinter:
     """A progress printer for stderr: at most one line a second, and none in the first second."""
 
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int | None) -> None:
+        """Take the size of the input, or None if the user sees calls instead of its bytes."""
         self._size = size
         self._printed_s = time.monotonic()
 
@@ -108,14 +115,39 @@ class _ProgressPrinter:
         if now_s - self._printed_s < PRINT_EVERY_S:
             return
         self._printed_s = now_s
-        click.echo(
-            f"{self._size} → {len(progress.data)} bytes, {progress.executions:,} executions in "
-            f"{progress.seconds:.0f} s",
-            file=sys.stderr,
-        )
+        sizes = "" if self._size is None else f"{self._size} → {len(progress.data)} bytes, "
+        effort = f"{progress.executions:,} executions in {progress.seconds:.0f} s"
+        click.echo(sizes + effort, file=sys.stderr)
 
 
-def _line(done: Minimized, home: pathlib.Path | None) -> str:
+def _lines(done: Minimized, stored: Crash, home: pathlib.Path | None) -> Iterator[str]:
+    after = presenting.of_crash(done.crash)
+    yield _line(done, _reduction(done, stored, after))
+    if done.result.reproducible:
+        calls = layout.report(after) if after.reproducer.is_session else []
+        yield from fitting.indented([after.title, *calls, replay_command(done.crash, home)])
+
+
+def _reduction(done: Minimized, stored: Crash, after: Finding) -> str:
+    """Return what has become smaller. The stored bytes of a call are not those that it shows."""
+    size = len(done.result.data)
+    is_finished = done.result.complete and not done.result.interrupted
+    if not after.reproducer.is_session:
+        if len(stored.data) == size and is_finished:
+            return f"the input of {counted(size, 'byte')} was already minimal"
+        return f"{done.original_bytes} → {size} bytes"
+    before = presenting.of_crash(stored)
+    if not before.reproducer.is_session or _length_of_calls(after) < _length_of_calls(before):
+        return "the call was reduced"
+    return "the call was already minimal" if is_finished else "the call is no shorter yet"
+
+
+def _length_of_calls(finding: Finding) -> int:
+    """Return the length of a finding's statements, in which an escape counts as one character."""
+    return len(_ESCAPE.sub("_", layout.script(finding)))
+
+
+def _line(done: Minimized, reduction: str) -> str:
     crash = done.crash
     result = done.result
     effort = f"{result.executions:,} executions in {result.seconds:.1f} s"
@@ -135,18 +167,14 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
             cause = f"the {changed} changed, and still fails on the stored values"
         elif crash.kind in ("death", "memory"):
             cause = "a test case that kills its process cannot be shrunk without guidance"
-        return f"{crash.id}  {cause}; the input is unchanged  {replay_command(crash, home)}"
+        return f"{crash.id}  {cause}; the input is unchanged"
     if result.interrupted:
         end = "; interrupted: run the command again to continue"
     elif not result.complete:
         end = "; stopped at the time limit: run the command again to continue"
     else:
         end = ""
-    return (
-        f"{crash.id}  {done.original_bytes} → {len(result.data)} bytes, "
-        f"{result.failed}/{result.tries} replays failed, {effort}{end}  {safe(crash.title)}  "
-        f"{replay_command(crash, home)}"
-    )
+    return f"{crash.id}  {reduction}, {result.failed}/{result.tries} replays failed, {effort}{end}"
 
 
 def _record(done: Minimized) -> dict[str, object]:

@@ -21,7 +21,7 @@ from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
-from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.output.wording import counted, kind_name
 from fuzzfarm.harness.support.home import Home, default_root, find_home, home_option
 from fuzzfarm.targets.discovery.own_code import replay_form, short_form
 from fuzzfarm.targets.discovery.registry import discover
@@ -126,10 +126,10 @@ def _lines(
     yield from _explanations(entry, finding, folder)
     yield from about_group
     facts = {
-        "kind": crash.kind,
+        "kind": kind_name(crash.kind),
         "state": f"{crash.state}{tried}",
         "last replay": crash.gap.reason if crash.gap else "",
-        "witnesses": _witnesses(crash),
+        "also stored": _witnesses(crash),
         "rules": ", ".join(crash.grounds.rules),
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),

@@ -17,6 +17,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
+from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support import progress
@@ -29,7 +30,7 @@ _REGRESSED: Final = "regressed"
 _OPEN: Final = "open"
 
 
-@click.command("verify")
+@click.command("verify", cls=GroupedOptions, common="all fail-on executions json", groups={})
 @click.argument("crash_ids", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
 @click.option("--all", "everything", is_flag=True, help="Verify all stored crashes.")
 @click.option(
@@ -41,7 +42,7 @@ _OPEN: Final = "open"
     metavar="N",
     default=USUAL_EFFORT.executions,
     show_default=True,
-    help="Test a fix with a search of N executions.",
+    help="Test a fix with a search of N executions. A slow test case counts as several.",
 )
 @click.option(
     "--on",

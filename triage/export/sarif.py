@@ -50,7 +50,7 @@ _LEVEL: Final = {"fixed": "none", "allowed": "note", "flaky": "warning"}
 _HELP: Final = {
     "exception": "The subject (the code under test) raised an exception that the check does "
     "not allow.",
-    "oracle": "The subject and the check's oracle disagree about a result; either may be wrong.",
+    "oracle": "The subject and the check disagree about a result; either may be wrong.",
     "hang": "The subject exceeded the CPU time limit for one input.",
     "memory": "The subject exceeded the memory limit for one input.",
     "death": "The process crashed or exited, which often indicates a memory-safety bug.",

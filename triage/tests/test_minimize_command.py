@@ -79,13 +79,14 @@ def test_the_small_input_takes_the_place_of_the_first(
     code, out, err = ran(capsys, crash.id)
     assert code == 0
     assert out.startswith(f"{crash.id}  {len(data)} → 2 bytes, 10/10 replays failed, ")
-    assert out.endswith(f"  {crashes.load(home, crash.id).title}  fuzz replay {crash.id}\n")
+    assert out.endswith(f"  {crashes.load(home, crash.id).title}\n  fuzz replay {crash.id}\n")
     now = crashes.load(home, crash.id)
     assert (now.data, now.example.original_bytes, now.state) == (b"AB", len(data), "minimized")
     assert (now.example.failed, now.example.tries) == (10, 10)
     assert "b'AB'" in now.example.failure.text
     folder = home.crash(crash.id)
     assert (folder / ORIGINAL).read_bytes() == data
+    assert "the input of 2 bytes was already minimal" in ran(capsys, crash.id)[1]
     assert not (folder / UNFINISHED).parent.exists()
     others = [item for item in crashes.crashes(home) if isinstance(item, Crash)]
     assert len(others) == 3

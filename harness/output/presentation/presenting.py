@@ -131,12 +131,14 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
         remarks.append(f"the adapter {shown(demonstration.adapter)} may be the cause")
     if failure.evidence:
         history = dataclasses.replace(failure.evidence, schedule=()).brief()
+    headline = shown(_headline(failure))
     return Finding(
         kind=shown(failure.kind),
         title="",
         observed=all_shown(_observed(failure)),
         function=shown(demonstration.function if demonstration else ""),
-        headline=shown(_headline(failure)),
+        headline=headline,
+        condition=shown(demonstration.given) if demonstration and headline else "",
         expected=shown(demonstration.expected if demonstration else ""),
         reason=shown(demonstration.reason if demonstration else ""),
         suspects=all_shown(suspects(failure, root)),
@@ -185,7 +187,7 @@ def _headline(failure: Failure) -> str:
     elif failure.kind != "oracle":  # the title has the server's own report
         return ""
     _, _, error_class = failure.type.rpartition(".")
-    return f"{name}{demonstration.given}: {demonstration.summary or error_class}"
+    return f"{name}: {demonstration.summary or error_class}{demonstration.given}"
 
 
 def _observed(failure: Failure) -> list[str]:
@@ -283,7 +285,7 @@ def worded_certainty(crash: Crash) -> tuple[Certainty, str]:
         return Certainty.FAILED, event
     is_measured = crash.example.failure.about.startswith("not linear")
     if crash.kind == "oracle" and not is_measured:
-        sentence = f"a disagreement between {package} and the check's oracle; either may be wrong"
+        sentence = f"a disagreement between {package} and the check; either may be wrong"
         return Certainty.DISPUTED, sentence
     # Where fuzzfarm has chosen the arguments, they may be ones that the package need not accept.
     if crash.kind in ("exception", "death") and not front_ends.named(crash.target).generates_calls:

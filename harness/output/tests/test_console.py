@@ -122,12 +122,9 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
     receive([*found, end])
     captured = capsys.readouterr()
     lines = [
-        "crash-1 new, confirmed (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
-        "  fuzz replay crash-1",
-        "crash-2 known, confirmed (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
-        "  fuzz replay crash-2",
-        "crash-3 known, flaky (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
-        "  fuzz replay crash-3",
+        "crash-1 new, confirmed (reproduced 1/1): KeyError in a.b[0]  fuzz replay crash-1",
+        "crash-2 known, confirmed (reproduced 1/1): KeyError in a.b[0]  fuzz replay crash-2",
+        "crash-3 known, flaky (reproduced 1/1): KeyError in a.b[0]  fuzz replay crash-3",
     ]
     assert captured.err.splitlines() == [f"{JOB}: {line}" for line in reversed(lines)]
     assert captured.out.splitlines() == [
@@ -327,7 +324,8 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
     plain = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", shown)
     assert "branches" in plain
     assert max(map(len, plain.splitlines())) <= columns
-    assert plain.count("KeyError in a very long place") == plain.count("crash-1 "), "once a view"
+    titles = re.findall(r"KeyError in a very long\s+place", plain)
+    assert len(titles) == plain.count("crash-1 "), "once a view"
     assert re.search(r"kv:key\W+12,345\W+4,115\W+41\W+17\W+2\W+60 ms", plain)
     assert "2 restarts" in plain
     assert "kv:key: look here" in plain

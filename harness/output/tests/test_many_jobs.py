@@ -53,7 +53,9 @@ def test_a_finding_stays_on_the_screen_however_many_jobs_have_problems(show, con
     reports = [*ran(JOBS[:1]), (JOBS[0], crash("crash-1")), *problems]
     out = show(JOBS, reports, console(), finished(new=("crash-1",))).out
     assert "KeyError" in "".join(out.splitlines()[-23:])
-    assert out.count(" is missing") == 39
+    assert out.startswith("crash-1")
+    assert out.count(" is missing") == 6
+    assert "33 more problems; -v lists all" in out
 
 
 def test_a_crash_whose_id_has_changed_counts_once(show):

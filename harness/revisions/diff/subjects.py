@@ -107,7 +107,7 @@ class ComparedSubjects:
             now = stack.enter_context(contextlib.closing(SubjectProcess(job, setup)))
             for version, process in (("the base", base), ("today's code", now)):
                 if (survey := survey_of(process)) is None or survey.is_broken:
-                    cause = "lacks it, ends its process or fails on its sample"
+                    cause = "lacks it, ends its process or fails a trial call"
                     reason = f"{version} {cause}; see `fuzz gate`"
                     self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
                     return

@@ -111,7 +111,7 @@ class _Comparison:
         self._plan = plan
         self._code = code
         self._base: SurveyAnswer | None = None
-        self._why_no_base = "the base lacks the subject, or fails on its sample"
+        self._why_no_base = "the base lacks the subject, or fails a trial call"
         self._now: SurveyAnswer | None = None
         self._rejections: list[_Rejection] = []
         self._other_results: list[str] = []

@@ -23,7 +23,6 @@ from fuzzfarm.harness.output import (
     contract_lines,
     fitting,
     job_lines,
-    job_rows,
     open_crashes,
 )
 from fuzzfarm.harness.output.findings import (
@@ -65,7 +64,8 @@ class GateConsole:
             case Compared() as compared:
                 print(_compared(compared), flush=True)
             case TargetChosen(target=target, runs=runs, why=why):
-                print(f"{target}: {'running' if runs else 'not fuzzed'}, because {why}", flush=True)
+                choice = f"{target}: {'running' if runs else 'not fuzzed'}, because {why}"
+                print(*fitting.fitted([choice], fitting.columns()), sep="\n", flush=True)
             case WorkerDied(cause=cause):
                 _print_stderr(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
@@ -101,21 +101,22 @@ class GateConsole:
             lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
             _print_stderr(line)
-        jobs = [] if self._is_verbose else [*job_lines.shared_lines(record)]
+        lines += contract_lines.security_lines(record.contracts, is_verbose=self._is_verbose)
+        if not self._is_verbose:
+            lines += job_lines.shared_lines(record)
         for job, end in sorted(record.finished.items()):
             if self._is_verbose or job not in record.rows:
-                jobs.append(f"{job}: {counted(end.executions, 'execution')}")
-        jobs += contract_lines.lines(record.contracts, is_verbose=self._is_verbose)
+                lines.append(f"{job}: {counted(end.executions, 'execution')}")
+        lines += contract_lines.lines(record.contracts, is_verbose=self._is_verbose)
         for contract in record.contracts:
-            jobs += contract_lines.comparison(contract)
-        jobs += job_lines.shortcomings(record, is_verbose=self._is_verbose)
-        jobs += account_lines.lines(record.items, record.omissions.reasons)
+            lines += contract_lines.comparison(contract)
+        lines += job_lines.shortcomings(record, is_verbose=self._is_verbose)
+        lines += account_lines.lines(record.items, record.omissions.reasons)
         for item in account_lines.omitted(record.items, record.omissions.reasons):
-            jobs.append(f"  not tested: {with_short_names(item['name'])}: {item['detail']}")
-        jobs += account_lines.unexecuted(record.items)
-        parts = (lines, jobs, open_crashes.of_gate(record, run))
-        lines, jobs, ending = ([*fitting.fitted(part, width)] for part in parts)
-        for line in job_rows.arranged(lines, jobs, [*ending, _verdict(run, record.items)]):
+            lines.append(f"  not tested: {with_short_names(item['name'])}: {item['detail']}")
+        lines += account_lines.unexecuted(record.items)
+        lines += open_crashes.of_gate(record, run)
+        for line in (*fitting.fitted(lines, width), _verdict(run, record.items)):
             print(line, flush=True)
         _print_stderr(f"{run.wall_s:.1f} s")
 
@@ -161,4 +162,4 @@ def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
 
 
 def _print_stderr(text: str) -> None:
-    print(text, file=sys.stderr, flush=True)
+    print(fitting.for_stderr(text), file=sys.stderr, flush=True)

@@ -181,7 +181,7 @@ class _Surveys:
             trials_s *= SAVING_S / (
                 SAVING_S + min(self._plan.options.budget_s, SAVING_S) + STARTS_S
             )
-        with progress.phase("trying the features that are not declared"):
+        with progress.phase("trying the optional promises"):
             answer, is_late = _ask_within(first, request, trials_s, start_s)
             is_sound = answer is not None and (answer.is_complete or is_late)
             if answer is not None and is_sound and saves:
@@ -191,7 +191,7 @@ class _Surveys:
                 )
                 answer = answer._replace(features=results)
         if answer is None or answer.is_broken:
-            self._note_unsaved(first, "the code does not pass its sample")
+            self._note_unsaved(first, "the code fails the first trial call")
             return
         corpora = Corpora(home, self._plan.options.run)
         paths = [history_path(job, corpora.of(job)) for job in jobs]
@@ -209,7 +209,7 @@ class _Surveys:
         event = surveys.event_for(first, answer, earlier.features)
         if request.cases and not answer.is_complete:
             cause = "the time was used up" if is_late else "the code hangs or crashes"
-            yield events.Noticed(f"some features were not tried, because {cause}")
+            yield events.Noticed(f"some optional promises were not tried, because {cause}")
         if not request.cases or signals.received():
             self._note_unsaved(first, "the run was stopped, or has not tested the code")
         elif saves:

@@ -128,4 +128,4 @@ def test_a_reworded_error_and_a_varying_result_are_no_difference(tmp_path):
 def test_a_subject_that_cannot_be_compared_gives_no_verdict(tmp_path):
     project = Project(tmp_path, "sql")
     change(project, "LITERAL.sub", "LITERAL.sup")
-    assert "fails on its sample" in diff(project, 3, "sql")
+    assert "fails a trial call" in diff(project, 3, "sql")
