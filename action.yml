@@ -47,7 +47,7 @@ inputs:
     description: Create at most this many issues in one run, for the most severe groups of crashes. Later runs file the rest.
     default: "10"
   public-key:
-    description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/guides/keep-crashes-private.md.
+    description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/guides/fuzz-in-ci.md.
     default: ""
 
 outputs:

@@ -151,7 +151,7 @@ def _rust(request: _Request) -> Glue:
     ignored = [folder / _BINARIES, *layout.generated(calls).values(), *for_cargo]
     advice = ""
     if "lib" not in content_of(manifest) and not (crate / "src/lib.rs").exists():
-        advice = "the glue can call only a library: declare your modules as `pub` in src/lib.rs"
+        advice = "the adapter can call only a library: declare your modules as `pub` in src/lib.rs"
     return Glue(folder, files, entry, ignored, advice)
 
 

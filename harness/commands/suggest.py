@@ -234,7 +234,10 @@ def _subject_lines(subjects: Sequence[dict[str, Any]], *, hint: bool) -> list[st
         if subject["bug"]:
             lines.append(f"      # {subject['bug']}")
     if hint:
-        lines += ["", "Add --save to such a run to keep its subject and the features that hold."]
+        lines += [
+            "",
+            "Add --save to such a run to save its subject and the promises that it keeps.",
+        ]
     return lines
 
 
@@ -312,7 +315,7 @@ def _next_steps(saved: Sequence[str]) -> list[str]:
     from fuzzfarm.targets.discovery.default_subjects import save_command
 
     targets = dict.fromkeys(selection.partition("@")[0] for selection in saved)
-    heading = "To save each subject's shape and the features that hold, run:"
+    heading = "To save the promises that each subject keeps, run:"
     return [heading, *(f"  {save_command(target)}" for target in targets)]
 
 

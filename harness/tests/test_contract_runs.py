@@ -70,7 +70,7 @@ class Project:
 def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     project = Project(tmp_path, name)
     project.edit(*BROKEN[name])
-    assert "no longer answers its sample" in project.gate(1)
+    assert "no longer answers a trial call" in project.gate(1)
     project.run(2)
     project.edit()
     project.run(0)
@@ -78,7 +78,7 @@ def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     project.run(1)
     (crash,) = project.farm.crashes
     assert project.farm.triage("minimize", crash).code == 0
-    assert "fails on its sample" in project.run(3)
+    assert "fails the first trial call" in project.run(3)
     test = project.farm.project / "test_exported.py"
     exported = project.farm.triage("export", crash, "--format", "pytest")
     assert exported.code == 0, exported.stderr
@@ -101,7 +101,7 @@ def test_the_contract_reaches_a_fresh_machine_through_the_corpus_remote(tmp_path
     shutil.rmtree(project.farm.home)
     project.edit("[1:5]", "[:4]")
     assert project.farm.fuzz("corpus", "pull", str(tmp_path / "remote")).code == 0
-    assert "has lost the trait id-after-command" in project.run(1)
+    assert "no longer provides id-after-command" in project.run(1)
 
 
 @pytest.mark.parametrize("worse", [("header[3],", "0,"), ('"little"', '"big"')])
@@ -134,7 +134,7 @@ def test_a_crash_alone_keeps_a_worse_bug_from_counting_as_its_fix(tmp_path, wors
 def test_a_store_must_keep_its_answers(tmp_path, edit):
     project = Project(tmp_path, "kv")
     project.edit(*edit)
-    assert "  lost " in project.gate(1)
+    assert "it no longer provides " in project.gate(1)
 
 
 def test_a_new_signature_passes_and_is_reported(tmp_path):
@@ -143,7 +143,7 @@ def test_a_new_signature_passes_and_is_reported(tmp_path):
     project.edit("(root, url):", "(url, root):")
     assert "has changed from" in project.gate(0)
     assert "has changed from" in project.run(0)
-    assert "the contract of" not in project.run(0)
+    assert "has changed from" not in project.run(0)
 
 
 def test_a_loader_that_accepts_no_module_is_not_tested(tmp_path):
@@ -179,17 +179,17 @@ def test_a_new_rejection_fails_the_gate_unless_declared(tmp_path, name, line, co
 
 def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     project = Project(tmp_path, "classifier", edit=('"select")', '"select") and ";" not in sql'))
-    first = project.run(0)
+    first = project.run(0, "-v")
     verdicts = project.verdicts()
     assert (verdicts["locks = true"], verdicts["multi-statements = true"]) == ("differs", "holds")
     assert "FOR UPDATE" in " ".join(first.split())
     assert "next: fuzz run mysql --save" in first
-    assert "the contract of" not in project.run(0)
+    assert "optional" not in project.run(0)
     project.edit()
     of_gate = project.gate(1)
     assert "a query whose second statement writes counts as a read" in of_gate
     of_run = project.run(0)
-    assert "differs    multi-statements = true" in of_run
+    assert "multi-statements = true" in of_run
     assert "locks" not in of_gate + of_run
 
 
@@ -277,7 +277,7 @@ def test_save_keeps_only_the_shape_if_the_trials_end_early(tmp_path):
     )
     project = Project(tmp_path, "classifier", edit=edit)
     done = project.farm.fuzz("run", "mysql", *SHORT, "--save")
-    assert "some features were not tried" in done.stdout + done.stderr
+    assert "some optional promises were not tried" in done.stdout + done.stderr
     entry = tomllib.loads(project.settings.read_text())["tool"]["fuzzfarm"]["subjects"]["mysql"]
     assert entry.keys() == {"code", "shape", "provides"}
 

@@ -35,7 +35,7 @@ def test_a_slow_preparation_is_shown_while_it_lasts(tmp_path):
         variables={"FUZZ_NO_PROGRESS": "", "TERM": "xterm"},
         prefix=(sys.executable, "-c", terminal),
     )
-    process = farm.start("run", "shop", "--executions", "20", "--jobs", "1")
+    process = farm.start("run", "shop", "--executions", "20", "--jobs", "1", "-v")
     phase = re.compile(r"recording the calls in the tests of shop: up to \d+ s left")
     was_shown = any(map(phase.search, process.stdout))
     signal.touch()

@@ -157,10 +157,10 @@ def test_a_run_on_the_reference_points_to_a_harness_of_the_same_name(farm):
 @pytest.mark.integration
 def test_the_setting_decides_a_bare_run_and_its_features_add_checks(farm):
     configure(farm, 'sql = { code = "edge:normalize", idempotent = true }')
-    output = farm.fuzz("run", *SHORT).stdout
+    output = farm.fuzz("run", *SHORT, "-v").stdout
     assert checks_in(farm) == ["sql:bounds", "sql:idempotent", "sql:literals", "sql:total"]
-    assert "tested your code\n" in output
-    assert output.count("the contract of sql@edge:normalize") == 1
+    assert "none of your code" not in output
+    assert output.count("the promises of sql@edge:normalize") == 1
     assert "keeps-names = true" in output
     assert "idempotent = true" not in output
 
@@ -193,7 +193,7 @@ def test_an_outline_becomes_an_adapter(farm):
     adapter.write_text(re.sub("raise NotImplementedError.*", "return edge.normalize(sql)", outline))
     done = farm.fuzz("run", "sql", *SHORT)
     assert done.code in (0, 1)
-    assert "tested your code\n" in done.stdout
+    assert "none of your code" not in done.stdout
     assert "sql:total@fuzz_targets/sql_adapter.py:normalize: " in done.stdout
     assert all(job["executions"] for job in farm.said("JobFinished"))
 

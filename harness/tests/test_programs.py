@@ -47,7 +47,7 @@ def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fi
     source = farm.project / library.file
     done = run(farm, "sql:literals", 30)
     assert (done.code, farm.crashes) == (0, {}), done.stdout
-    assert "tested your code" in done.stdout
+    assert "none of your code" not in done.stdout
 
     replace(source, "0123456789", "")
     done = run(farm, "sql:literals", 30)

@@ -87,7 +87,7 @@ def _of_failure(failure: Exception, shape: str) -> TrialResult:
         return _BLOCKED
     # None of these shows that the code is meant for the sample.
     is_bug = not isinstance(failure, Violation | ProcessEndedError | NotImplementedError)
-    reason = f"a sample fails with {_brief(failure)}"
+    reason = f"a trial call fails with {_brief(failure)}"
     return TrialResult(Ending.BUG if is_bug else Ending.FAILS, reason, shape)
 
 
@@ -112,7 +112,7 @@ def _of_error(
     if owner and (names := binding.match(owner, ()).unknown):
         return TrialResult(Ending.MISFIT, f"its constructor needs arguments ({', '.join(names)})")
     reason = str(error.__context__).partition("\n")[0]
-    return TrialResult(Ending.MISFIT, reason or "it fits none of the target's shapes")
+    return TrialResult(Ending.MISFIT, reason or "it fits none of the target's signatures")
 
 
 def _class_of(code: Code) -> type | None:

@@ -41,7 +41,7 @@ def lines() -> Iterator[str]:
         yield f"{selection} does not run, so correct or remove its entry: {result.reason}"
     targets = dict.fromkeys(incomplete.values())
     if ready := [it for it in targets if it not in map(incomplete.get, failing)]:
-        yield "to save the shape of your subjects and the features that hold, run:"
+        yield "to save the promises that your subjects keep, run:"
         yield from (f"  {default_subjects.save_command(target)}" for target in ready)
 
 

@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit.notes import note
 if TYPE_CHECKING:
     from hypothesis.stateful import RuleBasedStateMachine
 
-REASON: Final = "the code fails on its sample: fix that crash"
+REASON: Final = "the code fails the first trial call: fix that crash"
 EXPLAINER: Final = "fuzzfarm.targets.kit.sample_findings:EXPLAINER"
 
 

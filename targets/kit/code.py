@@ -189,7 +189,7 @@ class Code:
 
     def advice_on_shapes(self, target: str, shapes: Sequence[str]) -> tuple[str, str]:
         """Return the words for the shapes that the code lacks, and the user's next step."""
-        expected = f"a shape in docs/reference/targets/{target}.md"
+        expected = f"a signature in docs/reference/targets/{target}.md"
         if shapes:  # a user's kit has no page
             expected = " or ".join(shapes)
         if self.name.module.endswith(f"{target}_adapter"):  # `fuzz new` would not overwrite it

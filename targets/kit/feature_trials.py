@@ -215,7 +215,7 @@ def _why_unfit(error: Exception) -> str:
     reason = error
     if isinstance(error.__context__, MisfitError):
         reason = error.__context__
-    return str(reason) or "the code then fails its sample"
+    return str(reason) or "the code then fails the first trial call"
 
 
 def _key_of(error: Exception) -> str:

@@ -297,7 +297,7 @@ def locations(
     if parameter is None:
         if is_persistent:
             raise MisfitError(
-                "it declares persistent, but has no parameter such as `folder` or `path`"
+                "the promise `persistent` needs a parameter such as `folder` or `path`"
             )
         yield LifeCycle(code)
         return

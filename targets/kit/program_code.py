@@ -46,7 +46,7 @@ class ProgramCode(Code):
         if (self.allow or self.only_allow) and self.program.greeting.version == 1:
             raise ProgramError(
                 f"{program.subject} does not report the classes of its errors: remove `allow` and "
-                "`only-allow`, or move its calls to the glue that `fuzz new` writes now"
+                "`only-allow`, or move its calls to the adapter that `fuzz new` writes now"
             )
         # The scripts of findings import the code, and running them yields the calls to show.
         module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)
@@ -71,7 +71,7 @@ class ProgramCode(Code):
         expected = f"`{name}` in {languages.PAGE}"
         if shapes:
             expected = f"the kit {target}"
-        return expected, f"correct the calls that your program's glue makes for `{name}`"
+        return expected, f"correct the calls that your adapter makes for `{name}`"
 
     def limited_to(self, seconds: float) -> contextlib.AbstractContextManager[None]:
         """Return the context in which a call may take this much longer, and else raises Overrun."""

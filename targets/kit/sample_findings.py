@@ -46,9 +46,9 @@ def explain(failed: FailedCase) -> Explanation | None:
 
 def _of_calls(code: Code, broken: BrokenSampleError) -> Explanation:
     function = f"{code.name.module}.{code.name.qualname}"
-    expected = f"the trait {broken.trait}" if broken.trait else "an answer"
+    expected = f"that the code provides {broken.trait}, as before" if broken.trait else "an answer"
     if code.contract.shape and not broken.trait:
-        expected = f'an answer in the shape "{code.contract.shape}", as before'
+        expected = f'an answer with the signature "{code.contract.shape}", as before'
     return Explanation(function=function, expected=expected, script=_script(code, broken))
 
 

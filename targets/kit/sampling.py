@@ -48,13 +48,13 @@ class _Attempt(NamedTuple):
         if isinstance(outcome, RejectionError):
             outcome = outcome.error
         verb = "returns" if self.has_returned else "raises"
-        return f"{self.description or 'a sample'} {verb} {shown(outcome)[:SHOWN_CHARACTERS]}"
+        return f"{self.description or 'a trial call'} {verb} {shown(outcome)[:SHOWN_CHARACTERS]}"
 
     def as_evidence(self) -> list[str]:
         """Return the lines that show the attempt to a user whose code fits no shape."""
         if not self.calls:
             answer = misfits.answered(self.outcome, self.has_returned)
-            return [f"tried: {self.description or 'a sample'}", answer]
+            return [f"tried: {self.description or 'a call'}", answer]
         if self.calls[-1].value is None and self.outcome is not None:  # a job runs later
             return misfits.tried(self.calls, f"the outcome was {shown(self.outcome)}")
         return misfits.tried(self.calls)
@@ -146,7 +146,10 @@ class Sampler:
         self._shape = self._owed.shape
         advice = f'if that is intended, declare lacks = ["{trait}"]'
         broken = _broken(
-            f"the code has lost the trait {trait}", advice, evidence or self._closest()
+            f"the code no longer provides {trait}",
+            advice,
+            evidence or self._closest(),
+            key=f"the code has lost the trait {trait}",
         )
         broken.trait = str(trait)
         if evidence:
@@ -162,8 +165,13 @@ class Sampler:
             return accident
         cause = reason or self._closest()
         if self._owed.shape:
-            detail = f'its shape was "{self._owed.shape}"'
-            broken = _broken("the code no longer answers its sample", detail, cause)
+            detail = f'its signature was "{self._owed.shape}"'
+            broken = _broken(
+                "the code no longer answers a trial call",
+                detail,
+                cause,
+                key="the code no longer answers its sample",
+            )
             return self._with_closest_calls(broken)
         attempt = self._closest_attempt()
         if misfit.closest and reason:
@@ -244,8 +252,8 @@ class Sampler:
         return None
 
 
-def _broken(summary: str, detail: str, sample: str) -> BrokenSampleError:
-    violation = KEEPS_CONTRACT.broken(Violation(summary, detail))
+def _broken(summary: str, detail: str, sample: str, *, key: str) -> BrokenSampleError:
+    violation = KEEPS_CONTRACT.broken(Violation(summary, detail, key=key))
     return BrokenSampleError(violation, calls.without_addresses(sample))
 
 
@@ -290,12 +298,19 @@ def _learned(
     except FatalCall as fatal:
         raise sampler.verdict_on_fatal(fatal, target, shapes) from None
     except SystemExit as error:
-        raise _broken("the code exits on a small sample", "", shown(error)) from error
+        raise _broken(
+            "the code exits on a trial call",
+            "",
+            shown(error),
+            key="the code exits on a small sample",
+        ) from error
     except BaseException as error:
         if isinstance(error, Exception) or type(error).__module__.startswith("fuzzfarm."):
             raise
-        summary = f"the code raises {type(error).__name__} on a small sample"
-        raise _broken(summary, "", shown(error)) from error
+        raises = f"the code raises {type(error).__name__}"
+        raise _broken(
+            f"{raises} on a trial call", "", shown(error), key=f"{raises} on a small sample"
+        ) from error
 
 
 def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
@@ -342,7 +357,10 @@ def _stopping_hangs(sampler: Sampler, target: str, shapes: Sequence[str]) -> Ite
     except _Hang as hang:
         if sampler.contract.shape:  # the sample was of the kind that the code takes
             raise _broken(
-                "the code hangs on a small sample", "", f"it is still running at {hang}"
+                "the code hangs on a trial call",
+                "",
+                f"it is still running at {hang}",
+                key="the code hangs on a small sample",
             ) from None
         evidence = misfits.tried(begun, f"it hangs at {hang}")
         raise misfits.error(sampler.code, target, shapes, evidence) from None

@@ -73,7 +73,7 @@ def test_a_wrong_answer_to_the_sample_is_a_mistake_only_on_first_contact(adapt, 
     assert max(map(len, lines)) <= 100
     assert f"fuzz new {SOURCES[name][0]} --for subject_version_0:subject" in lines[-1]
     known = contract_of(adapt, name)
-    with pytest.raises(BrokenSampleError, match="no longer answers its sample"):
+    with pytest.raises(BrokenSampleError, match="no longer answers a trial call"):
         adapt(name, old, new, known)
     assert contracts.learned() == known
 
@@ -125,7 +125,7 @@ def test_the_misfit_of_a_users_kit_is_shown_the_shape_of_that_kit():
 
 
 def test_a_broken_parser_does_not_become_a_classifier(adapt):
-    with pytest.raises(BrokenSampleError, match="no longer answers its sample"):
+    with pytest.raises(BrokenSampleError, match="no longer answers a trial call"):
         adapt("statement-id", '"little"', '"big"', contract_of(adapt, "statement-id"))
 
 
@@ -256,7 +256,7 @@ def test_a_binding_passes_leading_named_and_ordered_arguments():
 
 def test_a_hang_on_a_later_sample_is_a_crash_even_on_first_contact(adapt, monkeypatch):
     monkeypatch.setattr(sampling, "SAMPLE_CPU_S", 0.05)
-    with pytest.raises(BrokenSampleError, match="hangs on a small sample"):
+    with pytest.raises(BrokenSampleError, match="hangs on a trial call"):
         adapt("resp", CALL, f"while b'#' in data: pass\n    {CALL}")
 
 

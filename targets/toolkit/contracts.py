@@ -20,7 +20,7 @@ SETTING: Final = "contract"
 """The key of the contract in the settings that an adapter receives."""
 KEEPS_CONTRACT: Final = Rule(
     "keeps-contract",
-    "Code that has answered its samples goes on answering them, and loses no trait.",
+    "Code keeps its signature, and all that it has provided before.",
     "an earlier version of the code",
 )
 ACCEPTS_VALID_INPUT: Final = Rule(

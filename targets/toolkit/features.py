@@ -15,7 +15,7 @@ from typing import Any, Final, NotRequired, TypedDict, TypeVar
 from fuzzfarm.targets.support.errors import FarmError
 
 T = TypeVar("T")
-BLOCKED: Final = "an open crash is in the way"
+BLOCKED: Final = "another crash hides the answer; fix it first"
 """The reason why a feature is undecided if it fails as the subject does without it."""
 
 

@@ -26,7 +26,7 @@ _rejected: Final[collections.Counter[Rejection]] = collections.Counter()
 _counts: Final[collections.Counter[str]] = collections.Counter()
 _untested: Final[collections.Counter[str]] = collections.Counter()
 _COUNTERS: Final[tuple[collections.Counter[Any], ...]] = (_counts, _untested, _rejected)
-_LEFT_OUT: Final = "left out as unsupported: "
+_LEFT_OUT: Final = "not tested, because the subject does not support: "
 """The start of the keys in `_counts` that name a feature, and whose counts are not shown."""
 UNCHECKED: Final = "not checked, unless declared: "
 """The start of the keys in `_counts` that name a feature which the user can declare."""

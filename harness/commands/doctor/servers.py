@@ -68,7 +68,7 @@ def of_partitions() -> Prerequisite:
 
     if obstacle := lans.obstacle():
         detail = f"not available, because {obstacle}; clusters get process faults only"
-        return Prerequisite("partitions", "ok", detail, "see docs/reference/clusters.md")
+        return Prerequisite("partitions", "ok", detail, "see docs/reference/platforms.md")
     return Prerequisite(
         "partitions", "ok", "available; each node of a cluster gets a network namespace"
     )

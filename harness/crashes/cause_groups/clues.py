@@ -33,10 +33,10 @@ class Basis(enum.Enum):
     MISSING_ERROR = "the same missing error", Strength.STRONG, 2.0
 
     LENIENCY = "mere leniency", Strength.PROBABLE, 9.0
-    BROKEN_RULE = "the same broken rule and needs", Strength.PROBABLE, 4.0
+    BROKEN_RULE = "the same broken promise on similar input", Strength.PROBABLE, 4.0
     SUSPECT = "the same suspected line", Strength.PROBABLE, 4.0
     CONVERSION = "an unguarded conversion", Strength.PROBABLE, 3.5
-    NEEDS = "the same error and needs", Strength.PROBABLE, 3.1
+    NEEDS = "the same error on similar input", Strength.PROBABLE, 3.1
     LINE_NUMBER = "the same line number", Strength.PROBABLE, 3.0
     CALL = "the same call in a test", Strength.PROBABLE, 3.0
     RECURSION = "a recursion in the same module", Strength.PROBABLE, 3.0

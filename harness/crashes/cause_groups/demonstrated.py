@@ -41,7 +41,7 @@ def demonstrated_traits(crash: Crash) -> Iterator[Trait]:
         # A loop without an end is a hang for one check, and a high cost for another.
         yield Trait(Basis.NEEDS, ("cost", needs), f"use too much time or memory, and need {needs}")
     elif has_fields(crash):
-        fact = f"break the rule `{demonstration.rule}`"
+        fact = f"break the promise `{demonstration.rule}`"
         if needs:
             fact += f", and need {needs}"
         yield Trait(Basis.BROKEN_RULE, (demonstration.rule, needs), fact)

@@ -1,1 +1,1 @@
-"""Sends a project to the nodes, and prepares it there. See docs/reference/distributed.md."""
+"""Sends a project to the nodes, and prepares it there."""

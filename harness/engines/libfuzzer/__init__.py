@@ -1,1 +1,1 @@
-"""The engine for libFuzzer binaries; see docs/guides/fuzz-c-and-cpp.md and .github/ENGINES.md."""
+"""The engine for libFuzzer binaries; see .github/ENGINES.md."""

@@ -106,7 +106,7 @@ def only_seeds(farm: Farm, *seeds: bytes) -> str:
 
 def summaries(farm: Farm) -> list[str]:
     """Return the lines of `triage list`."""
-    return re.findall(r"(?m)^crash-.*\n.*", farm.triage("list").stdout)
+    return re.findall(r"(?m)^crash-.*\n.*", farm.triage("list", "-v").stdout)
 
 
 def fix(farm: Farm) -> None:

@@ -20,7 +20,7 @@ class ClusterSettings:
     """The settings of one cluster.
 
     Commands, variables and files may contain `{name}`, `{index}`, `{address}`, `{dir}`, `{peers}`,
-    `{first}` and the other placeholders in docs/reference/clusters.md.
+    `{first}` and the other placeholders in docs/reference/configuration.md.
     """
 
     name: str

@@ -68,7 +68,7 @@ def _run(scenarios: Mapping[str, Scenario], data: bytes, subject: OwnRuntime) ->
 def _concurrent(session: _Session, scale: float) -> tuple[bool, str]:
     subject = session.subject
     if not subject.code.has_threads:
-        return True, "skipped: the glue allows no threads; see functions:concurrent"
+        return True, "skipped: the adapter allows no threads; see functions:concurrent"
     echoes = subject.has("payloads")
     session.succeed("deploy", "b", subject.module(Guest.ECHO if echoes else Guest.EMPTY))
     count = math.ceil(1000 * scale)

@@ -159,7 +159,7 @@ class OwnNode(asyncio.DatagramProtocol):
         if make.takes("address"):  # the address then identifies the node
             make = _roles_of(factory, roles, ("seeds",))
         if self._features.secret and not make.takes("secret"):
-            raise MisfitError("the feature secret needs a parameter `secret`")
+            raise MisfitError("the promise `secret` needs a parameter `secret`")
         seeds = join if has_sockets else [self._name_of(address) for address in join]
         hint = make.hint("seeds").lower()
         kinds = (frozenset, set, tuple)  # "frozenset" contains "set", so it comes first

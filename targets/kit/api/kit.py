@@ -144,7 +144,7 @@ class Kit(Declaration, abc.ABC):
         checks = {
             name: Fuzz(
                 f"{reference}.runners.{name}",
-                f"the calls keep the rules {', '.join(rule.name for rule in self.rules)}",
+                f"the calls keep the promises {', '.join(rule.name for rule in self.rules)}",
                 grammar=f"{reference}.inputs.grammar",
                 sensitive=is_sensitive,
                 rarely_blurred=self.cost > 1,
@@ -230,7 +230,7 @@ class Kit(Declaration, abc.ABC):
                 is_taken = name in _SETTINGS or program_settings.is_key(name)
                 if is_taken or "_" in name or not attribute.isidentifier():
                     raise ValueError(
-                        f"a feature cannot be named {name!r}: use a word like 'strict'"
+                        f"a promise cannot be named {name!r}: use a word like 'strict'"
                     )
                 fields[attribute] = (attribute, bool, features.feature(False))
         return dataclasses.make_dataclass("Features", fields.values(), frozen=True)

@@ -51,7 +51,7 @@ _PHRASES: Final = {
     r"a command without a reply": "the server does not answer every command",
     r"takes no more connections": "has stopped accepting connections",
     r"loses a connection": "has closed a connection unexpectedly",
-    r"^kv: the judge": "kv: the Valkey server that serves as the oracle",
+    r"^kv: the judge": "kv: the Valkey server that supplies the right answers",
     r"^(machine: \w+) behind": r"\1 after",
 }
 """The replacement for each pattern in a key. They are applied in order."""

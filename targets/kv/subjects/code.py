@@ -56,7 +56,7 @@ def adapt(sampler: Sampler) -> OwnStore:
     features = code.features(Features)
     takes_memory_limit = binding.match(code.function, [_MEMORY_LIMIT]).takes("limit")
     if features.max_memory and not takes_memory_limit:
-        raise MisfitError("it declares max-memory, but has no parameter such as `max_memory`")
+        raise MisfitError("the promise `max-memory` needs a parameter such as `max_memory`")
     with Timeline(is_asynchronous=True) as timeline:
         samples = _basic_samples(sampler, timeline, features)
         with contextlib.suppress(Exception):  # this is a crash, which the machine will find

@@ -215,7 +215,7 @@ def test_a_server_that_dies_is_reported_and_replaced(pair) -> None:
     pid = judge.pid
     os.kill(pid, signal.SIGABRT)
     assert any(not procfs.is_alive(pid) for _ in waits.polls(60))
-    with pytest.raises(Violation, match="serves as the oracle died with exit code -"):
+    with pytest.raises(Violation, match="supplies the right answers died with exit code -"):
         judge.clear()
     judge.clear()
     assert judge.pid != pid

@@ -133,7 +133,7 @@ def test_wire_uses_echo_if_there_is_no_ping(attach) -> None:
 @pytest.mark.parametrize(("name", "ping"), [("agree", UNKNOWN), ("wire", b"+PONG\r\n")])
 def test_a_missing_marker_is_named(attach, name: str, ping: bytes) -> None:
     CHECKS[name](attach({b"PING": ping, b"ECHO": UNKNOWN}))
-    assert re.search("left out as unsupported: .*PING", remarks.describe())
+    assert re.search("the subject does not support: .*PING", remarks.describe())
     assert remarks.untested_counts() == {}
 
 

@@ -147,9 +147,9 @@ def test_the_cases_of_the_named_check_count_for_its_feature(tmp_path):
 
 def test_naming_the_check_finds_a_race_that_replays_and_blocks_the_feature(tmp_path):
     farm = farm_with(tmp_path, STORE, 'methods = { incr = "bump", touch = "" }')
-    done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "40")
+    done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "40", "-v")
 
     assert "switch at store.py:" in done.stdout, done.stdout + done.stderr
-    assert "concurrent = true: an open crash is in the way" in done.stdout
+    assert "concurrent = true: another crash hides the answer" in done.stdout
     for crash in farm.crashes:
         assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout

@@ -257,7 +257,7 @@ class WithoutIteration(Plain):
 def test_only_a_method_that_exists_is_left_out_as_unsupported():
     machine_of("kv", WithoutIteration)
 
-    assert remarks.describe() == "left out as unsupported: keys()"
+    assert remarks.describe() == "not tested, because the subject does not support: keys()"
 
 
 class Marked(Plain):

@@ -124,7 +124,7 @@ def test_the_methods_that_are_never_called_are_named():
         (stores.Cache, "methods.pop=take", "methods.pop names 'take', but Cache has no such"),
         (stores.Cache, "methods.pop=clear", r"can be called like pop\(key\)"),
         (stores.Cache, "methods.shift=pop", "unknown operation 'shift'"),
-        (stores.Cache, "persistent=true", "no parameter such as `folder` or `path`"),
+        (stores.Cache, "persistent=true", "needs a parameter such as `folder` or `path`"),
         (stores.ReadByRealClock, "", "a clock that cannot be replaced"),
     ],
 )

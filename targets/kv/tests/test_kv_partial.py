@@ -78,7 +78,7 @@ def test_a_correct_small_server_passes_every_check(open_pair, monkeypatch, quirk
     state.teardown()
     assert scenarios.check(b"ends 0.01", pair).startswith("left out: the server does not support")
     assert remarks.untested_counts() == {}
-    left_out = remarks.describe().partition("left out as unsupported: ")[2].split(", ")
+    left_out = remarks.describe().partition("the subject does not support: ")[2].split(", ")
     assert {"HSET", "MULTI", "PING", "DEL with several keys"} <= {*left_out}
     assert not {"GET", "SET", "DEL"} & {*left_out}
     assert ("pipelines" in left_out) == (quirk == "no-pipelines")

@@ -366,7 +366,7 @@ def test_silent_deaths_are_grouped_by_their_commands(tmp_path):
     farm.hunt("run", "kv:machine@mine", "--jobs", "1", crashes=2)
     farm.fuzz("run", "kv:bursts@mine", "--jobs", "1", "--scale", "0.05")
 
-    listed = " ".join(farm.triage("list").stdout.split())
+    listed = " ".join(farm.triage("list", "-v").stdout.split())
 
     assert len(farm.crashes) == 4
     for name in ("GETSET", "SETNX"):

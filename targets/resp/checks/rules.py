@@ -26,7 +26,7 @@ DISTINCT: Final = Rule(
 )
 RETURNS: Final = Rule(
     "returns",
-    "The sample of each type is returned in the declared classes.",
+    "A value of each type is returned in the declared classes.",
     DECLARED,
     needs=("returns",),
 )
@@ -105,7 +105,7 @@ COSTS: Final = Rule(
 CONTRACT: Final = Rule(
     "contract",
     "The reference accepts and rejects the same frames as the scanner.",
-    "the contract of the reference",
+    "the behaviour of the reference",
 )
 ERROR_TEXTS: Final = Rule(
     "error-texts", "A server's error message is one short line.", _SPECIFICATION

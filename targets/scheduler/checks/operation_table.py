@@ -38,7 +38,7 @@ class SchedulerRow(Row):
         return (*first, *self.guessed_names)
 
 
-ZONE_NOTE: Final = "The zone is UTC, unless the feature zones is tried or declared."
+ZONE_NOTE: Final = "The zone is UTC, unless the promise `zones` is tried or declared."
 _NAME: Final = {"name": Kind.TEXT}
 _ROWS: Final = (
     SchedulerRow(

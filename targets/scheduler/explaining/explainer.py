@@ -107,7 +107,7 @@ def _needs(story: Sequence[Action]) -> Iterator[str]:
     if len(jobs_of(story)) > 1:
         yield "a second job"
     if sum(step.name == "run_due" or step.is_question for step in story) > 1:
-        yield "an earlier call"
+        yield "several calls that ask what is due"
     jobs = [step for step in story if step.expression and step.is_valid]
     if any(step.zone != "UTC" for step in jobs):
         yield "a time zone"

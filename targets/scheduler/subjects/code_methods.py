@@ -85,8 +85,8 @@ def methods_of(code: Code, features: Features) -> dict[str, Method]:
         )
     if features.zones and "add" in found and not found["add"].roles.takes("zone"):
         raise MisfitError(
-            f"it declares zones, but {found['add'].name} has no parameter `zone`, `tz` or "
-            "`timezone`"
+            f"the promise `zones` needs a parameter `zone`, `tz` or `timezone` of "
+            f"{found['add'].name}"
         )
     return found
 

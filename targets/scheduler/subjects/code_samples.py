@@ -124,7 +124,7 @@ def shapes_of(sampler: Sampler, features: Features) -> Iterator[Fit]:
     takes_callbacks = any(methods[operation].roles.takes("callback") for operation in adding)
     if features.persistent and takes_callbacks:
         raise MisfitError(
-            "it declares persistent, but a job's callback cannot be saved: let run_due return "
+            "the promise `persistent` needs jobs without callbacks: let run_due return "
             "the names of the jobs, or let the class take one `callback(name)` for all jobs"
         )
     reports_runs = program.reports_runs(code.function)

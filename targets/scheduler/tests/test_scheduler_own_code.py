@@ -143,5 +143,5 @@ def test_a_wrong_shape_gets_the_call_and_the_next_step(code, attempt):
 
 
 def test_zones_need_a_parameter():
-    with pytest.raises(FarmError, match="declares zones, but add has no parameter"):
+    with pytest.raises(FarmError, match="the promise `zones` needs a parameter"):
         own_code.jobs("scheduler", samples.Once, "zones=true")

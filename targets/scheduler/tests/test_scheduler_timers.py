@@ -239,7 +239,7 @@ def test_each_instance_is_closed_and_its_folder_removed_even_after_a_failure(mon
         (timers.OtherNames, "", 'set methods = { add = "NAME" }'),
         (timers.Intervals, "methods.run_due=step", "methods.run_due names 'step'"),
         (timers.Intervals, PERSISTENT, "a job's callback cannot be saved"),
-        (samples.Once, PERSISTENT, "no parameter such as `folder` or `path`"),
+        (samples.Once, PERSISTENT, "needs a parameter such as `folder` or `path`"),
     ],
 )
 def test_a_misfit_names_its_cause(code, declarations, message):

@@ -391,7 +391,7 @@ class Program:
     def _require_answer(self, request: Request, reply: Reply) -> None:
         """Raise ProgramError if the glue cannot answer."""
         if reply.status is Status.UNFILLED:
-            reason = f"fill it in, in {self.settings.glue or 'its glue'}"
+            reason = f"fill it in, in {self.settings.glue or 'its adapter'}"
             raise self.mistaken(f"cannot answer {request.operation}: {reason}")
         if reply.status is Status.ERROR:
             reason = " ".join(str(reply.value).split())[:200]

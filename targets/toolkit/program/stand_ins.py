@@ -134,7 +134,7 @@ class RemoteObject:
         return found | {"_remote": remote}
 
     def _create(self, constructor: str, *arguments: object) -> None:
-        assert constructor in CONSTRUCTORS, "the glue stores only the results of those"
+        assert constructor in CONSTRUCTORS, "the adapter stores only the results of those"
         remote = self._remote
         self._number = remote.prepare_for_object()
         self._start = remote.program.starts

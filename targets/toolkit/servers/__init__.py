@@ -1,1 +1,1 @@
-"""Starts and watches the servers that checks talk to; see docs/reference/servers.md."""
+"""Starts and watches the servers that checks talk to; see docs/reference/configuration.md."""

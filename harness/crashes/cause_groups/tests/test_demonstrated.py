@@ -106,7 +106,7 @@ def test_wrong_answers_are_grouped_by_rule_and_needs_and_not_by_wording(home):
 
     assert partition(home, found) == [[0, 1], [2], [3]]
     assert groups_of(home, found[:2])[0].evidence == (
-        "Both crashes break the rule `values`, and need an attribute.",
+        "Both crashes break the promise `values`, and need an attribute.",
     )
 
 

@@ -159,7 +159,9 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
         assert summaries[test].endswith(why)
     for test in FAILING.keys() - LEFT_OUT.keys():
         assert summaries[test].endswith(", 1 distinct failure"), summaries
-    assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", summaries["test_holds"])
+    assert re.fullmatch(
+        r"[\d,]+ executions in [\d.]+ s, \d+ coverage features", summaries["test_holds"]
+    )
     assert summaries["test_of_nothing"].endswith("rejected every test case")
     # The two tests that kill their workers did run, whether or not a count got out in time.
     assert f"\n5 of {len(summaries)} tests ran no test case\n" in done.stdout

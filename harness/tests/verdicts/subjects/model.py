@@ -17,7 +17,7 @@ class Bug(enum.Enum):
     """The bugs that a run can find. The value is a part of the crash's title."""
 
     RAISES = "NameError"
-    REJECTS_SAMPLE = "no longer answers its sample"
+    REJECTS_SAMPLE = "no longer answers a trial call"
     REJECTS_REPLIES = "rejects valid input"
     IGNORES_LIMIT = "beyond max-bulk-bytes"
 

@@ -1,4 +1,4 @@
-"""The fixed scenarios of the check `cluster:scenarios`; see docs/reference/clusters.md.
+"""The fixed scenarios of the check `cluster:scenarios`; see docs/reference/configuration.md.
 
 `registry` has the check. This module imports nothing, because the target reads `THRESHOLDS`.
 """

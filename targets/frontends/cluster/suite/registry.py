@@ -39,7 +39,7 @@ def check(data: bytes, settings: ClusterSettings) -> str:
     """Run the scenario and scale that `data` names, and return its measurements."""
     name, scale = scenario.read(data, SCENARIOS, largest=10)
     if need := SCENARIOS[name].unmet(settings):
-        raise MissingError(f"the scenario {name} needs {need}: see docs/reference/clusters.md")
+        raise MissingError(f"the scenario {name} needs {need}: see docs/reference/configuration.md")
     return run(settings, SCENARIOS[name].play, scale)
 
 

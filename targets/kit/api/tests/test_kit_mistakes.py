@@ -1,5 +1,7 @@
 """A mistake in a kit, or code that does not fit, gets a message and no crash."""
 
+import re
+
 import pytest
 
 from fuzzfarm import FunctionKit, Grammar, ObjectKit, Rule
@@ -68,7 +70,7 @@ def test_the_next_step_of_a_misfit_leads_to_a_verdict(tmp_path, kit, code, name,
     done = farm.fuzz("run", f"{kit}@{adapter}:{name}", "--executions", "100")
 
     assert done.code in (0, 1)
-    assert "executions in" in said(done)
+    assert re.search(r": [1-9]\d* executions", said(done))
 
 
 @pytest.mark.integration

@@ -46,7 +46,7 @@ def refresh(program: ProgramSettings, interfaces: Sequence[Interface]) -> None:
             _write(file, text)
     except OSError as error:
         raise FarmError(
-            f"the glue of {program.subject} cannot be prepared: {error.filename}: "
+            f"the adapter of {program.subject} cannot be prepared: {error.filename}: "
             f"{error.strerror}: correct that, or its setting `glue`"
         ) from error
 
