@@ -18,7 +18,7 @@ from fuzzfarm.harness.output import account_lines, outlook, trends
 from fuzzfarm.harness.output.findings import OLD, more_members
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.presentation import layout, presenting
-from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.output.wording import counted, kind_name
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.revisions.diff import report as diff_report
 from fuzzfarm.reports import promises
@@ -256,14 +256,13 @@ def _crash(
     former: Mapping[str, list[str]],
 ) -> Iterator[str]:
     jobs = run.crash_jobs
-    kind = "failed check" if found.kind == "oracle" else inline(found.kind)
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
     is_encoded = finding.reproducer.is_encoded if finding else found.has_choices
     size = "" if is_encoded else f"{found.size_bytes} bytes, "
     yield f"- **{inline(finding.title if finding else found.title)}**  "
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
-        f"{kind}, {size}"
+        f"{inline(kind_name(found.kind))}, {size}"
         f"in {', '.join(code(full_name(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
     if finding is None and found.doubt:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.events.events import ContractChecked
-from fuzzfarm.targets.toolkit.features import Holding, held
+from fuzzfarm.targets.toolkit.features import Holding, held, joined
 
 EXPLANATION: Final = (
-    "A run tries the optional promises that are not saved yet. They fail no run until --save has "
-    "written them to pyproject.toml."
+    "A run also tries the optional promises. They fail no run until they are saved in "
+    "pyproject.toml."
 )
 
 
@@ -18,7 +18,7 @@ def rows(subject: ContractChecked) -> Iterator[tuple[str, str, str]]:
     """Yield a label, the promises or the signature that it applies to, and a remark or ""."""
     has_changed = subject.former_shape not in ("", subject.shape)
     yield "Signature", subject.shape, f"it was {subject.former_shape}" if has_changed else ""
-    if kept := [*subject.provides, *_joined(held(subject.features))]:
+    if kept := [*subject.provides, *joined(held(subject.features))]:
         yield "Keeps", ", ".join(kept), ""
     for name in subject.lost:
         yield "Has lost", name, f'if that is intended, declare lacks = ["{name}"]'
@@ -30,15 +30,6 @@ def rows(subject: ContractChecked) -> Iterator[tuple[str, str, str]]:
                 label = "Possible security bug"
             alike.setdefault((label, result["detail"]), []).append(result["declaration"])
     for (label, detail), declarations in alike.items():
-        yield label, ", ".join(_joined(declarations)), detail
+        yield label, ", ".join(joined(declarations)), detail
     if subject.saved:
         yield "Saved", ", ".join(subject.saved), f"in {subject.saved_in}"
-
-
-def _joined(declarations: Iterable[str]) -> list[str]:
-    """Return the declarations, with one list for all words of a setting."""
-    words: dict[str, list[str]] = {}
-    for declaration in declarations:
-        key, _, word = declaration.partition(" = [")
-        words.setdefault(key, []).append(word.removesuffix("]"))
-    return [f"{key} = [{', '.join(own)}]" if any(own) else key for key, own in words.items()]

@@ -115,8 +115,12 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose:
             click.echo(json.dumps(record, indent=2, ensure_ascii=False))
             return
         if selections:
+            # A selection of some checks or subjects asks for its jobs, and not for long tables.
             texts = [
-                _described(it, known.found[it["name"]], is_verbose=is_verbose) for it in targets
+                _described(it, known.found[it["name"]], is_verbose=is_verbose)
+                if is_verbose or it["name"] in selections
+                else _text(it, is_verbose=False, width=fitting.columns() or TARGET_COLUMNS)
+                for it in targets
             ]
             blocks = [*texts, *_sections(parts)]
         else:
@@ -342,7 +346,7 @@ def _described(target: dict[str, Any], found: Found, *, is_verbose: bool) -> str
         sections = _promise_sections(declared, is_verbose=is_verbose)
     if is_verbose:
         faults = [(name, fault.summary) for name, fault in found.target.faults.items()]
-        sections["bugs that `fuzz faults` injects"] = faults
+        sections["bugs that can be injected into its reference"] = faults
     blocks = [_text(target, is_verbose=is_verbose, width=width)]
     for heading, rows in sections.items():
         if rows:

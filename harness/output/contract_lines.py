@@ -166,16 +166,7 @@ def _holding_first(result: FeatureResult) -> tuple[bool, str]:
 
 
 def _joined(results: Sequence[FeatureResult]) -> str:
-    """Return the declarations, with one list for all words of a key."""
-    words: dict[str, list[str]] = {}
-    others = []
-    for result in results:
-        key, is_list, word = result["declaration"].partition(" = [")
-        if is_list:
-            words.setdefault(key, []).append(word.removesuffix("]"))
-        else:
-            others.append(result["declaration"])
-    return ", ".join((*others, *(f"{key} = [{', '.join(own)}]" for key, own in words.items())))
+    return ", ".join(features.joined(result["declaration"] for result in results))
 
 
 def _cut(detail: str) -> str:

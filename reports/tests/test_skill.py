@@ -137,7 +137,7 @@ def test_the_kit_of_the_skill_finds_a_bug(agent):
     done = agent.farm.fuzz("run", "duration@cache.times:parse", "--executions", "100")
 
     assert done.code == 1
-    assert "the result breaks the rule value" in done.stdout
+    assert "the result breaks the promise value" in done.stdout
 
 
 def test_every_command_of_the_skill_exists():

@@ -100,7 +100,7 @@ class Features:
     fails_fast: bool = feature(False)
     returns: tuple[str, ...] = feature(())
     """It returns each type in these classes, as in "integer as int". Your own classes count as
-    `object`. Leave this to --save.
+    `object`. A run can save this for you.
     """
     max_depth: int = feature(0)
     """It rejects arrays that are nested more deeply, and no others for their depth."""

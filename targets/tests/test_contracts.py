@@ -256,8 +256,9 @@ def test_a_binding_passes_leading_named_and_ordered_arguments():
 
 def test_a_hang_on_a_later_sample_is_a_crash_even_on_first_contact(adapt, monkeypatch):
     monkeypatch.setattr(sampling, "SAMPLE_CPU_S", 0.05)
-    with pytest.raises(BrokenSampleError, match="hangs on a trial call"):
+    with pytest.raises(BrokenSampleError, match="hangs on a trial call") as caught:
         adapt("resp", CALL, f"while b'#' in data: pass\n    {CALL}")
+    assert caught.value.failure.oracle == "the code hangs on a small sample", "its ID would change"
 
 
 def test_a_rejection_has_the_message_for_its_own_input(adapt):

@@ -94,6 +94,23 @@ def declaration(key: str, value: object) -> str:
     return f"{key} = {json.dumps(value)}"
 
 
+def joined(lines: Iterable[str]) -> list[str]:
+    """Return declarations, with one list for all words of a setting.
+
+    >>> joined(['hides = ["null"]', "strict = true", 'hides = ["signs"]'])
+    ['strict = true', 'hides = ["null", "signs"]']
+    """
+    words: dict[str, list[str]] = {}
+    others = []
+    for line in lines:
+        key, is_list, word = line.partition(" = [")
+        if is_list:
+            words.setdefault(key, []).append(word.removesuffix("]"))
+        else:
+            others.append(line)
+    return [*others, *(f"{key} = [{', '.join(own)}]" for key, own in words.items())]
+
+
 def name_in(line: str) -> str:
     """Return the name by which a rule needs one of `declarations`.
 

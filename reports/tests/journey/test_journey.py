@@ -68,7 +68,9 @@ def test_list(project):
     assert max(map(len, overview.splitlines())) <= 80
     selected = project.shell(f"fuzz list {shlex.quote(project.row.selection)}").stdout
     assert project.row.listed in selected
-    assert len(selected.splitlines()) < 20
+    jobs, _, promises = selected.partition("\npromises that every implementation must keep\n")
+    assert len([line for line in jobs.splitlines() if not line.startswith("    ")]) < 20
+    assert bool(promises) == (project.row.selection in ("sql", "header", "limiter"))
 
 
 def test_listed_commands(project):

@@ -117,12 +117,16 @@ class Call:
     def _violation(self, rule: Rule, outcome: Owed, symptom: str) -> Violation:
         if isinstance(outcome, Holds) and not outcome.wording:
             outcome = dataclasses.replace(outcome, wording=f"`{outcome.condition}`")
+        key = None
         if not symptom:
             what = "the result" if self.error is None else "a rejection"
             of_method = f" of {self.operation}" if self.step else ""
-            symptom = f"{what}{of_method} breaks the rule {rule.name}"
+            symptom = f"{what}{of_method} breaks the promise {rule.name}"
+            key = f"{what}{of_method} breaks the rule {rule.name}"
+            if self.case.check:
+                key = f"{self.case.check}: {key}"
         detail = outcome.detail(self) if isinstance(outcome, Demand) else str(self)
-        return Violation(symptom, detail, check=self.case.check, owed=outcome, facts=self)
+        return Violation(symptom, detail, key=key, check=self.case.check, owed=outcome, facts=self)
 
     def __repr__(self) -> str:
         """Return the call and its outcome on one line."""

@@ -48,7 +48,8 @@ STATEMENT_ID: Final = Rule(
 )
 WRITES: Final = Rule(
     "writes",
-    "A statement that writes, calls a procedure or administers the server is no read, in any form.",
+    "A statement that writes, calls a procedure or administers the server is not a read, "
+    "in any form.",
     _MANUAL,
 )
 READS: Final = Rule(
@@ -57,10 +58,10 @@ READS: Final = Rule(
 CASE: Final = Rule(
     "case", "No class depends on the case of a keyword.", "the MySQL manual, Entering Queries"
 )
-LOCKS: Final = Rule("locks", "A SELECT that locks rows is no read.", _MANUAL, needs=("locks",))
+LOCKS: Final = Rule("locks", "A SELECT that locks rows is not a read.", _MANUAL, needs=("locks",))
 MULTI_STATEMENTS: Final = Rule(
     "multi-statements",
-    "A query whose second statement writes is no read.",
+    "A query whose second statement writes is not a read.",
     _MANUAL,
     needs=("multi-statements",),
 )
@@ -69,7 +70,7 @@ DECLARED_READS: Final = Rule(
 )
 DECLARED_NON_READS: Final = Rule(
     "declared-non-reads",
-    "A statement of a declared kind is no read.",
+    "A statement of a declared kind is not a read.",
     DECLARED,
     needs=("non-reads",),
 )
@@ -83,7 +84,7 @@ SEES_THROUGH: Final = Rule(
     needs=("sees-through",),
 )
 DISTRUSTS: Final = Rule(
-    "distrusts", "A SELECT in a declared form is no read.", DECLARED, needs=("distrusts",)
+    "distrusts", "A SELECT in a declared form is not a read.", DECLARED, needs=("distrusts",)
 )
 DISTINGUISHES: Final = Rule(
     "distinguishes",

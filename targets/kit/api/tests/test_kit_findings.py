@@ -81,7 +81,7 @@ def test_a_value_without_a_literal_still_gives_a_finding(tmp_path):
     replace(kit, "lambda draw: draw.binary(1, 3)", "[*__import__('http').HTTPMethod]")
     done = farm.fuzz("run", CASES["renamed"][0], "--executions", "100", "--seed", "1")
     assert done.code == 1
-    assert "the result of pop breaks the rule order" in done.stdout
+    assert "the result of pop breaks the promise order" in done.stdout
     assert "bug in fuzzfarm" not in done.stdout + done.stderr
 
 

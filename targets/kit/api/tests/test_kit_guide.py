@@ -112,7 +112,8 @@ def test_the_gate_judges_a_change_that_adds_the_kit_by_the_old_code(farm):
     done = farm.fuzz("gate", "header", "--base", base, "--executions", "200")
 
     assert done.code == 0, "the bug is older than the kit"
-    assert "breaks the rule values" in done.stdout + done.stderr
+    assert "crash-a780d0fe3433" in done.stdout + done.stderr, "no wording may change the ID"
+    assert "breaks the promise values" in done.stdout + done.stderr
 
 
 def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
@@ -125,7 +126,7 @@ def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
     done = farm.fuzz("gate", "header", "--base", base, "--executions", "200")
 
     assert done.code == 0
-    assert "breaks the rule values" in done.stdout + done.stderr
+    assert "breaks the promise values" in done.stdout + done.stderr
 
 
 @pytest.mark.parametrize(
@@ -143,7 +144,7 @@ def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
 def test_wrong_code_breaks_its_rule(farm, selection, rule):
     done = farm.fuzz("run", selection, "--executions", "600", "--seed", "1")
     assert done.code == 1
-    assert f"breaks the rule {rule}" in done.stderr
+    assert f"breaks the promise {rule}" in done.stderr
 
 
 def test_correct_limiters_pass(farm):

@@ -63,7 +63,7 @@ def test_a_limiter_that_forgets_the_key_is_found_in_virtual_time(tmp_path, langu
     done = run(tmp_path, "limiter", language, *LIMITERS[language])
 
     assert done.code == 1, done.stderr
-    assert done.stdout.count("breaks the rule allows") == 1
+    assert done.stdout.count("breaks the promise allows") == 1
     assert "1 new crash" in done.stdout
     assert "expected: true" in done.stdout
     finding = done.stdout.partition("new, confirmed")[2].partition("expected:")[0]
@@ -98,5 +98,5 @@ def test_a_parser_that_cuts_a_value_at_a_colon_is_found(tmp_path, language, call
 
     assert done.code == 1, done.stderr
     assert "1 new crash" in done.stdout
-    assert "breaks the rule values" in done.stdout
+    assert "breaks the promise values" in done.stdout
     assert shown in done.stdout
