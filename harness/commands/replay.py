@@ -31,6 +31,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_cases import ReplayCase
 from fuzzfarm.harness.output.presentation import stacks
+from fuzzfarm.harness.output.wording import kind_name
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments
@@ -241,7 +242,7 @@ def _print_outcome(job: Job, case: ReplayCase, outcome: ReplayOutcome, *, is_ver
     shown = _with_stored_cause(failure, case) if case.is_shown_by(outcome) else failure
     failing = Failing(job.selected.found.name, case.data, shown)
     click.echo(stacks.of_replay(failing, _own(job), is_verbose=is_verbose))
-    click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
+    click.echo(f"{name}: {kind_name(failure.kind)}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)
         click.echo(

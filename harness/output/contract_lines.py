@@ -38,7 +38,8 @@ def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> 
             continue
         others = tuple(result for result in contract.features if not _is_harmful(result))
         rows = _rows(contract._replace(features=others), folds=not is_verbose)
-        yield from _table(f"the promises of {short_form(contract.subject)}", [*rows])
+        title = f"the promises of {short_form(contract.subject)} (one that differs fails nothing)"
+        yield from _table(title, [*rows])
 
 
 def _news(contract: ContractChecked) -> Iterator[str]:
@@ -158,7 +159,7 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
             for result in own:
                 yield verdict, f"{result['declaration']}: {_cut(result['detail'])}"
     if has_folded:
-        yield "", "-v shows a counterexample for each word that differs"
+        yield "", "-v shows a counterexample for each entry of these lists"
 
 
 def _holding_first(result: FeatureResult) -> tuple[bool, str]:

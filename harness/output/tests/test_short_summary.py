@@ -71,7 +71,10 @@ def test_findings_come_first_and_the_promises_take_one_line(show):
 def test_the_table_of_promises_needs_an_option(show, is_verbose, saved_in):
     reports = [(JOBS[0], PROMISES._replace(saved_in=saved_in))]
     out = show(JOBS, reports, Console(SummaryLayout(is_verbose))).out
-    assert "the promises of sql@edge:f\n  shape      f(str) -> str\n" in out
+    assert (
+        "the promises of sql@edge:f (one that differs fails nothing)\n  shape      f(str) -> str\n"
+        in out
+    )
 
 
 def test_a_later_run_names_only_the_promises_that_have_changed(show):
