@@ -42,7 +42,8 @@ def test_a_round_trip_keeps_its_oracle_in_all_commands(tmp_path: pathlib.Path) -
     farm = project_with(tmp_path, code.format("value.upper()"))
     crash = imported(farm, "pyfunction:call@name://lamp:read?inverse=lamp:write")
     assert (
-        "  lamp:read --inverse lamp:write\n" in farm.triage("list", "--target", "lamp:read").stdout
+        "  lamp:read --inverse lamp:write\n"
+        in farm.triage("list", "-v", "--target", "lamp:read").stdout
     )
     assert farm.fuzz("replay", crash, "lamp:read").code == 1
     assert farm.triage("accept", crash, "--reason", "known").code == 0
