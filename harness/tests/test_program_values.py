@@ -60,7 +60,7 @@ def test_a_map_has_no_order_but_each_key_has_its_value(tmp_path):
     replace(source, "data[0] != '*' ||", "data[0] != '*' && (data[0] != '%' || number < 0) ||")
     replace(source, f"\t{EMPTY}", f"\tif data[0] == '%' {{\nnumber *= 2\n}}\n\t{EMPTY}")
     replace(source, "\treturn items, used, nil", MAPS)
-    done = run(farm, "resp:roundtrip", executions=300)
+    done = run(farm, "resp:roundtrip", "-v", executions=300)
     assert (done.code, "maps" in done.stdout) == (0, True), done.stdout
     # The sample's two pairs stay right, so that maps are still checked.
     swap = "if len(items) > 4 { items[1], items[3] = items[3], items[1] }\npairs :="
