@@ -165,7 +165,7 @@ def test_a_scheduler_may_run_its_jobs_on_its_own_timers(tmp_path, library, remov
     farm = programs.project_of(tmp_path, library)
     done = run(farm, "scheduler", 40)
     assert (done.code, farm.crashes) == (0, {}), done.stdout
-    assert ", timers\n" in done.stdout
+    assert farm.said("ContractChecked")[0]["shape"].endswith(", timers")
     replace(farm.project / library.file, removal, "")
     reports = found(farm, "scheduler")
     assert any('// returns [["' in report for report in reports), reports
@@ -202,7 +202,7 @@ def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
     farm = programs.project_of(tmp_path, library)
     done = run(farm, "kv", 20)
     assert (done.code, farm.crashes) == (0, {}), done.stdout
-    assert "set-ttl" in done.stdout
+    assert "set-ttl" in farm.said("ContractChecked")[0]["provides"]
     replace(farm.project / library.file, "1 * ttl_ms", "2 * ttl_ms")
     reports = found(farm, "kv")
     assert any(" s later" in report for report in reports), reports
