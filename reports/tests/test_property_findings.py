@@ -109,7 +109,7 @@ def test_each_output_has_the_report_and_the_further_example(ran):
         assert not ENCODED.search(text), name
     assert issue.count("| base64 -d") == 2
     assert set(re.findall(r"assert (\d+) ==", done.stderr)) <= {"900", "901"}
-    listed = invoked(list_command.command, farm)
+    listed = invoked(list_command.command, farm, "-v")
     assert "[once]: amount=901\n  also test_lab.py::test_fee[doubled]: amount=451" in listed
     assert "@reproduce_failure(" in invoked(show.command, farm, crash.id, "--verbose")
 
