@@ -48,7 +48,7 @@ class Trait(enum.StrEnum):
     ALIASES = "aliases"
     """Its second methods for an operation, such as `store[key]` and `has`, mean the same."""
     LONG_VALUES = "long-values"
-    """It holds three values of 128 KiB without evicting one."""
+    """The store holds three values of 128 KiB without evicting one."""
     NEW_COUNTERS = "new-counters"
     """`incr` counts from 0 for a missing key."""
     LASTING_KEYS = "lasting-keys"

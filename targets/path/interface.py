@@ -42,13 +42,13 @@ class Features:
     links: str = feature(FOLLOW, choices=_LINKS)
     """Whether a symbolic link may lead out of the root."""
     decodes: bool = feature(False)
-    """It decodes percent-encoding itself, so `/a%20b.txt` names the file `a b.txt`."""
+    """The resolver decodes percent-encoding itself, so `/a%20b.txt` names the file `a b.txt`."""
     finds: tuple[str, ...] = feature((), tuple(FOUND), example=_EXAMPLE)
-    """It resolves these kinds of URLs. For a folder or a missing file, it returns the path although
-    no file is there.
+    """The resolver resolves these kinds of URLs. For a folder or a missing file, it returns the
+    path although no file is there.
     """
     refuses: tuple[str, ...] = feature((), tuple(REFUSED), example=_EXAMPLE)
-    """It rejects these kinds of URLs."""
+    """The resolver rejects these kinds of URLs."""
     canonical: bool = feature(False)
     """If it rejects a file's usual URL, it rejects other spellings too, such as `//a.txt`."""
 

@@ -89,25 +89,25 @@ class Features:
     reads: str = feature("", choices=_READS)
     """The frames that it reads. By default, its results for trial calls decide."""
     resp3: bool = feature(False)
-    """It reads all types of RESP3 except pushes, attributes and streamed forms. It may reject `$-1`
-    and `*-1`, unless it has once read them.
+    """The parser reads all types of RESP3 except pushes, attributes and streamed forms. It may
+    reject `$-1` and `*-1`, unless it has once read them.
     """
     strict: bool = feature(False)
     rejects: tuple[str, ...] = feature((), choices=tuple(Flaw))
-    """It gives no value for these flaws. `strict` implies all but the last four, which are for a
-    parser of commands.
+    """The parser gives no value for these flaws. `strict` implies all but the last four, which are
+    for a parser of commands.
     """
     fails_fast: bool = feature(False)
     returns: tuple[str, ...] = feature(())
-    """It returns each type in these classes, as in "integer as int". Your own classes count as
-    `object`. A run can save this for you.
+    """The parser returns each type in these classes, as in "integer as int". Your own classes count
+    as `object`. A run can save this for you.
     """
     max_depth: int = feature(0)
-    """It rejects arrays that are nested more deeply, and no others for their depth."""
+    """The parser rejects arrays that are nested more deeply, and no others for their depth."""
     max_elements: int = feature(0)
-    """It rejects a longer array at its header, and no other for its length."""
+    """The parser rejects a longer array at its header, and no other for its length."""
     max_bulk_bytes: int = feature(0)
-    """It rejects a longer bulk string at its header, and no other for its length."""
+    """The parser rejects a longer bulk string at its header, and no other for its length."""
     linear: bool = feature(False, needs_python=True)
 
 

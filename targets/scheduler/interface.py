@@ -122,11 +122,11 @@ class Features:
     weekday_zero: str = feature("sunday", choices=_WEEKDAYS, is_bound=True)
     """The weekday that has the number 0."""
     zones: bool = feature(False)
-    """It handles time zones and their clock changes. A function gets aware times, and `add` gets a
-    parameter `zone`, `tz` or `timezone`.
+    """The scheduler handles time zones and their clock changes. A function gets aware times, and
+    `add` gets a parameter `zone`, `tz` or `timezone`.
     """
     validates: bool = feature(False)
-    """It copes with invalid expressions, even if it rejects none on purpose."""
+    """The scheduler copes with invalid expressions, even if it rejects none on purpose."""
     isolates: bool = feature(False, needs_python=True)
     """Whether the other jobs still run if one job fails at every tick."""
     persistent: bool = feature(False)

@@ -105,7 +105,7 @@ class Features:
     """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
 
     dialect: str = feature("", choices=_DIALECTS)
-    """It also hides the literals of this dialect."""
+    """The normalizer also hides the literals of this dialect."""
     ignores: tuple[str, ...] = feature((), _IGNORED, example=_EXAMPLE)
     """A digest does not depend on these. The first four words cover any statement."""
     hides: tuple[str, ...] = feature((), WORDS["hides"], example=_EXAMPLE)
@@ -118,12 +118,12 @@ class Features:
     idempotent: bool = feature(False)
     linear: bool = feature(False, needs_python=True)
     max_bytes: int = feature(0)
-    """It may begin to reject statements that are longer than this."""
+    """The normalizer may begin to reject statements that are longer than this."""
     growth: float = feature(0.0)
     """A digest is at most this many times as long as its statement, plus 128 characters."""
     never_grows: bool = feature(False)
     any_text: bool = feature(False)
-    """It ignores literals, comments and whitespace even in malformed text."""
+    """The normalizer ignores literals, comments and whitespace even in malformed text."""
 
     def declaration_of(self, promise: str) -> str | None:
         """Return the name of the declared feature that makes a promise, if there is one."""

@@ -254,11 +254,11 @@ class Features:
 
     validates: str = feature(HEADER, choices=_DEPTHS)
     accepts: tuple[str, ...] = feature((), choices=_PARTS)
-    """It loads every small valid module that uses only these parts of the specification."""
+    """The loader loads every small valid module that uses only these parts of the specification."""
     max_bytes: int = feature(0)
     """The size above which it may reject a module."""
     rejects: tuple[str, ...] = feature((), choices=FLAWS)
-    """It rejects the examples of these flaws. `validates = "all"` implies them."""
+    """The loader rejects the examples of these flaws. `validates = "all"` implies them."""
     exposes: tuple[str, ...] = feature((), choices=VALUES)
     """Its result shows these values of the examples."""
     distinguishes: tuple[str, ...] = feature((), choices=DIFFERENCES)
