@@ -128,10 +128,19 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     if planned.advice:
         click.echo(planned.advice, err=True)
     if others and operation is None:
-        choices = " or ".join(f"--operation {each.name}" for each in others)
-        click.echo(f"it tests the operation {first.name}; choose another with {choices}", err=True)
+        click.echo(f"the glue calls {_described(first)}", err=True)
+        for other in others:
+            click.echo(f"for {_described(other)}, add --operation {other.name}", err=True)
     click.echo(f"fill in {os.path.relpath(next(iter(planned.files)))}, and then run:", err=True)
     click.echo(save_command(target))
+
+
+def _described(interface: Interface) -> str:
+    """Return a phrase such as "a function like parse(data)"."""
+    if interface.is_object:
+        methods = ", ".join(each.name.partition(".")[2] for each in interface.operations)
+        return f"an object with the methods {methods}"
+    return f"a function like {interface.name}({', '.join(interface.operations[0].parameters)})"
 
 
 def _interfaces_of(target: str, known: Registry) -> Sequence[Interface]:

@@ -30,8 +30,8 @@ from fuzzfarm.harness.jobs import input_files, replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_cases import ReplayCase
-from fuzzfarm.harness.output.presentation import stacks
-from fuzzfarm.harness.output.wording import kind_name
+from fuzzfarm.harness.output.presentation import presenting, stacks
+from fuzzfarm.harness.output.wording import counted, kind_name
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments
@@ -228,8 +228,8 @@ def _needs_selection(path: str, kind: str) -> FarmError:
 
 def _print_outcome(job: Job, case: ReplayCase, outcome: ReplayOutcome, *, is_verbose: bool) -> None:
     name = short_form(job.name)
-    if is_verbose or not job.usual_engine.inputs.is_choices:
-        name += f" with {len(case.data)} bytes"
+    if is_verbose or not _is_shown_as_calls(job, case, outcome):
+        name += f" with {counted(len(case.data), 'byte')}"
     if case.found_on not in ("", job.subject_version):
         click.echo(
             f"found on version {case.found_on}, which is not on a package index; "
@@ -250,6 +250,16 @@ def _print_outcome(job: Job, case: ReplayCase, outcome: ReplayOutcome, *, is_ver
             if same
             else "this failure DIFFERS from the stored crash"
         )
+
+
+def _is_shown_as_calls(job: Job, case: ReplayCase, outcome: ReplayOutcome) -> bool:
+    """Return whether the output shows calls, whose arguments have other sizes than the input."""
+    if job.usual_engine.inputs.is_choices:
+        return True
+    if outcome.failure is None:
+        return False
+    failing = Failing(job.selected.found.name, case.data, outcome.failure)
+    return presenting.of_failure(failing).reproducer.is_encoded
 
 
 def _with_stored_cause(failure: Failure, case: ReplayCase) -> Failure:

@@ -175,6 +175,8 @@ class CrashFound(NamedTuple):
     """The IDs under which this run has reported the same crash before. They no longer count."""
     cause: str = ""
     """A digest that crashes of one probable cause share, or "" if only their groups show that."""
+    same_as: str = ""
+    """In a gate, the ID under which another target has reported the same failure."""
 
     @property
     def failed_again(self) -> bool:

@@ -120,7 +120,7 @@ class Console:
         if started.executions == 0:
             how_long = "to run each input once"
         elif started.executions is not None:
-            how_long = f"for {started.executions:,} executions each"
+            how_long = f"for about {started.executions:,} executions each"
         elif self._end_s is not None:
             how_long = f"for {started.budget_s:g} s"
         if started.plateau_s is not None:

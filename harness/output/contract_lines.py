@@ -116,7 +116,8 @@ def comparison(contract: ContractChecked) -> Iterator[str]:
     subject = short_form(contract.subject)
     inputs = counted(contract.compared_inputs, "input")
     if contract.other_results:
-        yield f"{subject} answers differently, which fails nothing by itself ({inputs} compared):"
+        verdict = "only a broken promise fails the gate"
+        yield f"{subject} answers differently than the base ({inputs} compared; {verdict}):"
         yield from (f"  {_cut(call)}" for call in contract.other_results[:MOST_CALLS])
     else:
         yield f"{subject}: {inputs} compared with the base; no other answer has changed"

@@ -64,6 +64,24 @@ def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
     return line if found.kind == PRIVATE else f"{line}  {found.replay}"
 
 
+def crash_counts(run: RunFinished) -> str:
+    """Return the numbers of a run's crashes. Each counts once, under the label of its line."""
+
+    def only_possible(crashes: Collection[str]) -> str:
+        count = len({*crashes} & {*run.possible_crashes})
+        return f" ({count} only possible)" if count else ""
+
+    parts = [counted(len(run.new_crashes), "new crash", "es") + only_possible(run.new_crashes)]
+    known = {*run.known_crashes} - {*run.regressed_crashes, *run.old_crashes}
+    labelled = {"regressed": run.regressed_crashes, "known": known, "old": run.old_crashes}
+    for label, crashes in labelled.items():
+        if crashes:
+            parts.append(f"{len(crashes)} {label}{only_possible(crashes)}")
+    if not run.known_crashes:
+        parts.append("0 known")
+    return ", ".join(parts)
+
+
 def triage_options(found: CrashFound) -> str:
     """Return what follows the ID in a crash's replay command, which any `triage` command needs."""
     if not found.crash:

@@ -21,7 +21,6 @@ from fuzzfarm.harness.output import (
     open_crashes,
 )
 from fuzzfarm.harness.output.run_record import RunRecord
-from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.project_python import finding
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.targets.discovery import real_subjects
@@ -140,16 +139,7 @@ def _is_coverable(job: str) -> bool:
 
 
 def _last(record: RunRecord, run: RunFinished) -> str:
-    def only_possible(crashes: tuple[str, ...]) -> str:
-        count = len({*crashes} & {*run.possible_crashes})
-        return f" ({count} only possible)" if count else ""
-
-    parts = [
-        counted(len(run.new_crashes), "new crash", "es") + only_possible(run.new_crashes),
-        f"{len(run.known_crashes)} known{only_possible(run.known_crashes)}",
-    ]
-    parts += [f"{len(run.regressed_crashes)} of them regressed"] if run.regressed_crashes else []
-    parts += [f"{len(run.old_crashes)} of them old"] if run.old_crashes else []
+    parts = [findings.crash_counts(run)]
     parts += [f"{len(run.flaky_crashes)} flaky"] if run.flaky_crashes else []
     parts += [f"{len(run.fixed_crashes)} fixed"] if run.fixed_crashes else []
     ending = f"stopped after {run.wall_s:.1f} s because {_reason(run)}"

@@ -47,7 +47,9 @@ def compared(
         yield from _as_new(findings, name)
     for name, first in twins.items():
         accepted = found[name].accepted or found[first].accepted
-        found[name] = found[name]._replace(new=False, regressed=False, accepted=accepted)
+        found[name] = found[name]._replace(
+            new=False, regressed=False, accepted=accepted, same_as=first
+        )
         yield findings.jobs[name], Noticed(f"{name} is known, as the same failure as {first}")
         yield findings.jobs[name], found[name]
     # An old crash must not stand for a regression that has been reported.

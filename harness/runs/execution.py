@@ -243,7 +243,7 @@ def fuzzing_phase(slots: Slots, options: Options) -> contextlib.AbstractContextM
         return done, done + left if left else 0
 
     if options.mode.is_deterministic:
-        return progress.phase("fuzzing", math.inf, "executions", GateCounter(slots))
+        return progress.phase("fuzzing", math.inf, progress.PERCENT, GateCounter(slots))
     limit_s = options.budget_s - slots.passed_s() if options.budget_s < ENDLESS_S else math.inf
     return progress.phase("fuzzing", limit_s, "executions", count)
 
@@ -252,6 +252,7 @@ class GateCounter:
     """The used part of a gate's budget, whose total is fixed when the jobs begin.
 
     Stored inputs, restarts and extensions come on top of the budget, and only delay the counter.
+    An execution of a costly engine counts several times, so the units are no executions.
     """
 
     def __init__(self, slots: Slots) -> None:
@@ -260,7 +261,7 @@ class GateCounter:
         self._done = 0
 
     def __call__(self) -> tuple[int, int]:
-        """Return the used and the total number of executions."""
+        """Return the used and the total budget."""
         self._done = max(self._done, self._total - self._left())
         return self._done, self._total
 

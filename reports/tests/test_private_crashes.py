@@ -280,7 +280,7 @@ def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path
     select = f"{SELECT} --base HEAD"
     gate = start(project, tmp_path / "runner", select=select, GITHUB_EVENT_NAME="pull_request")
     assert (gate.wait().outputs["code"], gate.outputs["new-crashes"]) == ("0", "0"), gate.log
-    assert "3 known, 3 of them old" in gate.summary
+    assert "0 new crashes, 3 old" in gate.summary
     assert leaks(gate.published(), *MARKERS) == set()
 
 

@@ -16,6 +16,8 @@ Item = TypeVar("Item")
 MIN_SHARE: Final = 0.05
 """The share of the work from which the time of the rest is estimated."""
 MIN_SECONDS: Final = 2.0
+PERCENT: Final = "%"
+"""The unit of work whose amounts appear nowhere else in the output, and are shown as a share."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -36,7 +38,9 @@ class Phase:
         """Return the title, the progress and the time that is left after `spent_s` seconds."""
         done, total = self.count()
         parts = []
-        if total:
+        if total and self.unit == PERCENT:
+            parts.append(f"{100 * done // total} %")
+        elif total:
             parts.append(f"{done:,} of {total:,} {self.unit}")
         elif done:
             parts.append(f"{done:,} {self.unit}")

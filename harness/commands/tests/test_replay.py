@@ -59,7 +59,7 @@ def test_an_input_that_does_not_fail_exits_with_0(farm: Farm, tmp_path: pathlib.
         file.write_bytes(data)
         done = farm.fuzz("replay", str(file), "canary")
         assert done.code == 0, done.stdout
-        assert f"with {len(data)} bytes: did not fail" in done.stdout
+        assert f"with {len(data):,} bytes: did not fail" in done.stdout
 
 
 def test_times_counts_how_often_it_fails(found: Farm) -> None:
@@ -138,7 +138,7 @@ def test_a_native_crash_after_a_failed_allocation_is_a_memory_finding(
     file.write_bytes(b"A")
     done = farm.fuzz("replay", str(file), "unchecked")
     assert done.code == 1, done.stderr
-    assert "with 1 bytes: memory: SIGSEGV in " in done.stdout
+    assert "with 1 byte: memory: SIGSEGV in " in done.stdout
     assert "This crash does not occur without the memory limit." in done.stdout
 
 

@@ -50,11 +50,15 @@ def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
 
 def heading(crash: Crash) -> str:
     """Return the name of the text that `of_crash` gives. A wrong answer has no stack to show."""
-    failure = crash.example.failure
-    has_session = failure.demonstration is not None and bool(failure.demonstration.session)
-    if has_session and failure.kind == "oracle" and not failure.chain:
+    if _is_demonstrated_answer(crash.example.failure):
         return "message of the check, for the stored input"
     return "stack"
+
+
+def _is_demonstrated_answer(failure: Failure) -> bool:
+    """Return whether a failure is a wrong answer that a session shows, maybe with another input."""
+    has_session = failure.demonstration is not None and bool(failure.demonstration.session)
+    return has_session and failure.kind == "oracle" and not failure.chain
 
 
 def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> str:
@@ -64,8 +68,11 @@ def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> st
     demonstration = failing.failure.demonstration
     if demonstration and demonstration.session and not is_verbose:
         finding = presenting.located(presenting.of_failure(failing), failing.failure, own)
+        report = "\n".join(layout.report(finding, layout.UNLIMITED))
+        if _is_demonstrated_answer(failing.failure):
+            return report
         stack = _without_our_frames(_without_reproducer(failing.failure, ""))
-        return "\n".join([stack, "", *layout.report(finding, layout.UNLIMITED)])
+        return f"{stack}\n\n{report}"
     if not test:
         return stack
     if not is_verbose:

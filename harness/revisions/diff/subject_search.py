@@ -6,6 +6,7 @@ The work is counted and the inputs are seeded, so the same code gives the same r
 from __future__ import annotations
 
 import dataclasses
+import enum
 import itertools
 import random
 from collections.abc import Iterable, Sequence
@@ -28,6 +29,13 @@ _RECENT: Final = 200
 _ENDED: Final = Answer("ended", "ended", 0, has_failed=True, hangs=True)
 
 
+class EarlyEnd(enum.StrEnum):
+    """The reason why a search has ended before its work was done, as it is printed."""
+
+    FATAL_INPUT = "an input hangs or ends the process in one of the versions"
+    TIME_LIMIT = "the comparison has used up its CPU time"
+
+
 @dataclasses.dataclass
 class Search:
     """The two versions, and their answers so far."""
@@ -39,8 +47,7 @@ class Search:
     answers: dict[str, tuple[Answer, Answer]] = dataclasses.field(default_factory=dict)
     """The answers of the base and of today's code, by the key of the input."""
     work: int = 0
-    is_cut_short: bool = False
-    """Whether hangs or the safeguard have ended it early."""
+    early_end: EarlyEnd | None = None
 
     def run(self) -> None:
         """Send the fixed inputs, and then new ones until the work is done."""
@@ -63,7 +70,8 @@ class Search:
         for key, old, new in zip(keys, before, after, strict=False):
             self.answers[key] = old, new
             self.work += old.work + new.work
-            self.is_cut_short |= self.is_fatal(key)  # many further inputs may take as long
+            if self.is_fatal(key):  # many further inputs may take as long
+                self.early_end = EarlyEnd.FATAL_INPUT
 
     def differs(self, key: str) -> bool:
         """Return whether both versions have answered an input, and not alike."""
@@ -125,9 +133,11 @@ class Search:
             self.send(keys)
 
     def _may_continue(self) -> bool:
-        if self.base.is_spent or self.now.is_spent or self.is_late():
-            self.is_cut_short = True
-        return not self.is_cut_short
+        if self.base.is_spent or self.now.is_spent:
+            self.early_end = EarlyEnd.FATAL_INPUT
+        elif self.early_end is None and self.is_late():
+            self.early_end = EarlyEnd.TIME_LIMIT
+        return self.early_end is None
 
     def is_late(self, factor: float = 1.0) -> bool:
         """Return whether the versions have used this multiple of the safeguard's time."""

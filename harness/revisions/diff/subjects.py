@@ -39,7 +39,6 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 
 FURTHER_INPUTS: Final = 200
 """The number of mutations that each check adds to its examples and to the valid inputs."""
-CUT_SHORT: Final = "earlier inputs hang, end the process or are very slow in one of the versions"
 FAILURES: Final = (outcomes.CRASH, outcomes.HANG, outcomes.REJECTS)
 """The differences that fail a gate if their input is valid."""
 _PART: Final = re.compile(r"\\x\w\w|\\.|\w+|\S")
@@ -117,8 +116,9 @@ class ComparedSubjects:
             self.reached.update(search.reached())
             changed = subject_versions.changed_calls(search)
         self.items.append(was_tested(Owed.JOB, name, "both versions got the target's inputs"))
-        if search.is_cut_short:
-            self.items.append(not_tested(Owed.JOB, f"the last inputs of {name}", CUT_SHORT))
+        if search.early_end is not None:
+            rest = f"the last inputs of {name}"
+            self.items.append(not_tested(Owed.COMPARISON, rest, search.early_end.value))
         self.jobs.add(job.name)
         self.found += differences(jobs, changed, self.change, self.accepted)
 

@@ -24,7 +24,7 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode, statements
 from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
 from fuzzfarm.harness.revisions.diff.subject_process import SubjectProcess
 from fuzzfarm.harness.revisions.diff.subject_regressions import Regressions
-from fuzzfarm.harness.revisions.diff.subject_search import Search
+from fuzzfarm.harness.revisions.diff.subject_search import EarlyEnd, Search
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.comparisons import (
     VALID,
@@ -116,7 +116,7 @@ class _Comparison:
         self._rejections: list[_Rejection] = []
         self._other_results: list[str] = []
         self._inputs = 0
-        self._is_cut_short = False
+        self._early_end: EarlyEnd | None = None
         self.work: dict[str, int] = {}
         """The items of `Sharing.work`."""
         self.limits_s: dict[str, float] = {}
@@ -174,7 +174,7 @@ class _Comparison:
         search.run()
         self.limits_s = {job.name: JOBS_S / len(self._jobs) for job in self._jobs}
         self._inputs = search.compared()
-        self._is_cut_short = search.is_cut_short
+        self._early_end = search.early_end
         self.reached = search.reached()
         self._rejections = [*_rejections(search)]
         regressions = Regressions(search)
@@ -249,12 +249,12 @@ class _Comparison:
         part = "the comparison"
         if self._base is None:
             reason = self._why_no_base
-        elif self._is_cut_short:
-            part, reason = "the rest of the comparison", subjects.CUT_SHORT
+        elif self._early_end is not None:
+            part, reason = "the rest of the comparison", self._early_end.value
         else:
             return []
         subject = f"{self._job.selected.found.name}@{self._job.selected.subject_name}"
-        return [not_tested(Owed.JOB, f"{part} of {subject} with the base", reason)]
+        return [not_tested(Owed.COMPARISON, f"{part} of {subject} with the base", reason)]
 
 
 def _rejections(search: Search) -> Iterator[_Rejection]:

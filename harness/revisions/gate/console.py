@@ -28,6 +28,7 @@ from fuzzfarm.harness.output import (
 from fuzzfarm.harness.output.findings import (
     SummaryLayout,
     blocked_attempts,
+    crash_counts,
     crash_line,
     crashes,
     triage_options,
@@ -95,9 +96,10 @@ class GateConsole:
         width = fitting.columns()
         layout = SummaryLayout(is_verbose=self._is_verbose, terminal=width)
         lines = [*crashes(record, run._replace(flaky_crashes=()), layout)]
-        if first := next(filter(None, map(record.found.get, run.possible_crashes)), None):
-            listing = f"triage list{triage_options(first)}"
-            count = counted(len(run.possible_crashes), "possible bug")
+        events = filter(None, map(record.found.get, run.possible_crashes))
+        if possible := [found for found in events if not found.same_as]:
+            listing = f"triage list{triage_options(possible[0])}"
+            count = counted(len(possible), "possible bug")
             lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
             _print_stderr(line)
@@ -142,11 +144,7 @@ def _compared(compared: Compared) -> str:
 
 
 def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
-    new = len(run.new_crashes)
-    regressed = len(run.regressed_crashes)
-    counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
-    counts += f", {regressed} of them regressed" if regressed else ""
-    counts += f", {len(run.old_crashes)} of them old" if run.old_crashes else ""
+    counts = crash_counts(run)
     if broken := account_lines.broken_modules(items):
         counts = f"{broken}; {counts}"
     if run.exit_code == 1:

@@ -13,6 +13,8 @@ class Owed(enum.StrEnum):
     """The kind of an item. The values appear in JSON."""
 
     JOB = "job"
+    COMPARISON = "comparison"
+    """A comparison of a subject with the base. Only one that is incomplete has an item."""
     TEST = "test"
     """A Hypothesis test of a pytest suite, or a file whose tests pytest has not collected."""
     BROKEN_TESTS = "broken tests"

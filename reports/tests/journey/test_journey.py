@@ -285,7 +285,7 @@ def test_gate_with_an_old_bug(project, tmp_path):
         file.write("\n")
     named = shlex.quote(row.selection) if "bare_run" in row.exceptions else ""
     passed = other.type(f"fuzz gate {named} --base {other.bad} --executions {row.executions}")
-    assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
+    assert "passed: 0 new crashes, 1 old" in passed.stdout
     strict = [done.code for command, done in other.followed.items() if "--fail-on" in command]
     assert strict == [1]
 

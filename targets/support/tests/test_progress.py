@@ -7,7 +7,7 @@ import pty
 import pytest
 
 from fuzzfarm.targets.support import status_line
-from fuzzfarm.targets.support.progress import Phase
+from fuzzfarm.targets.support.progress import PERCENT, Phase
 from fuzzfarm.targets.support.status_line import Display
 
 
@@ -25,6 +25,11 @@ from fuzzfarm.targets.support.status_line import Display
 )
 def test_a_phase_states_only_the_time_that_it_knows(limit_s, count, expected):
     assert Phase("reading", limit_s, "inputs", lambda: count).text(10) == f"reading: {expected}"
+
+
+def test_work_without_a_unit_of_its_own_is_shown_as_a_share():
+    phase = Phase("fuzzing", math.inf, PERCENT, lambda: (2999, 3000))
+    assert phase.text(10) == "fuzzing: 99 %, about 1 s left"
 
 
 def seconds_with_lines(monkeypatch, *, has_phase, other_output=()):

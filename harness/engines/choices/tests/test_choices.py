@@ -127,7 +127,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
     kept = sorted(corpus.iterdir())
     assert kept
     replayed = farm.fuzz("replay", str(kept[0]), "deep:frames")
-    assert f"with {kept[0].stat().st_size} bytes" in replayed.stdout
+    assert f"with {kept[0].stat().st_size:,} byte" in replayed.stdout
     found = set(farm.crashes)
     assert {farm.crashes[crash]["state"] for crash in found} <= {"confirmed", "new"}
     runs = len(farm.journals())

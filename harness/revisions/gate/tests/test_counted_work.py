@@ -34,5 +34,6 @@ def test_work_that_cannot_be_counted_ends_at_the_safeguards(tmp_path):
     project.edit("    file = os", "    sum(range(1_000_000))\n    file = os")
     done = farm.fuzz("gate", "path:contain", "--base", "HEAD")
     assert done.code == 0, done.stdout + done.stderr
-    assert "are very slow in one of the versions" in done.stdout
+    assert "with the base: the comparison has used up its CPU time" in " ".join(done.stdout.split())
+    assert "tested 1 of 1 job" in done.stdout, "the comparison is no job"
     assert "ended early, because the code is slow" in done.stderr

@@ -99,7 +99,7 @@ def assert_old(done: Done) -> None:
 
 
 def assert_new(done: Done, reason: str = "") -> None:
-    assert (done.code, "of them old" in done.stdout) == (1, False), done
+    assert (done.code, done.stdout.endswith(" old\n")) == (1, False), done
     assert reason in done.stderr if reason else "as new, because" not in done.stderr, done
 
 
@@ -123,7 +123,8 @@ def check_both_at_once(farm: Farm, name: str, *arguments: str, jobs: int = 1) ->
     edit(farm.project / name, "    return", "    text[0]\n    return")
     done = gate(farm, *arguments)
     assert done.code == 1, done
-    assert f"failed: 1 new crash, {2 * jobs - 1} known, {jobs} of them old" in done.stdout, done
+    known = f"{jobs - 1} known, " if jobs > 1 else ""
+    assert f"failed: 1 new crash, {known}{jobs} old" in done.stdout, done
     assert "as new, because" not in done.stderr, done
 
 
@@ -146,7 +147,7 @@ def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys)
             sink.receive(Envelope("gate", 0.0, "rows", event))
     printed, junit = capsys.readouterr().out, (tmp_path / "junit.xml").read_text()
     assert "crash-1 old (the base has it too), confirmed" in printed
-    assert "passed: 0 new crashes, 1 known, 1 of them old" in printed
+    assert "passed: 0 new crashes, 1 old" in printed
     assert ('failures="0"' in junit, "crash-1 is old" in junit) == (True, True)
 
 
