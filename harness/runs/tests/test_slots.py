@@ -19,7 +19,7 @@ MANY = 12
 
 @pytest.mark.nightly
 def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
-    """If the budget cannot start every job, the rest are named once and count as not tested."""
+    """If the budget cannot start every job, the rest are counted once and are not tested."""
     examples = {f"slow{number}": Example(SLOW) for number in range(MANY)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))
     done = farm.fuzz("run", "slow*", "--seconds", "15", "--jobs", "1")
@@ -29,7 +29,7 @@ def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
     assert 1 <= len(begun) < MANY
     assert {event["job"] for event in finished} == begun
     assert all(event["executions"] > 0 for event in finished)
-    (rest,) = re.findall(r"^(\d+) of 12 jobs did not start in time: ", done.stdout, re.MULTILINE)
+    (rest,) = re.findall(r"^(\d+) of 12 jobs did not start in time; ", done.stdout, re.MULTILINE)
     assert int(rest) == MANY - len(begun)
 
 
