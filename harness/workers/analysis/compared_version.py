@@ -52,7 +52,7 @@ from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import calls, claims, contracts, resource
+from fuzzfarm.targets.toolkit import calls, claims, contracts, mutator_errors, resource
 from fuzzfarm.targets.toolkit.claims import Claim
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.kinds import Fuzz
@@ -252,10 +252,15 @@ class _Version:
         seed, parents = item
         rng = random.Random(seed)
         words = Words(self._setup.texts, self._setup.numbers)
+
+        def mutated(parent: str) -> str:
+            data = self._wide.mutate(self._subject, data_of(parent), words, rng) if parent else None
+            return key_of(WIDE, data or self._wide.draw(self._subject, rng))
+
         keys = []
         for parent in parents:
-            data = self._wide.mutate(self._subject, data_of(parent), words, rng) if parent else None
-            keys.append(key_of(WIDE, data or self._wide.draw(self._subject, rng)))
+            if key := mutator_errors.or_parent(functools.partial(mutated, parent), parent):
+                keys.append(key)
         return keys
 
     def smaller(self, key: str) -> list[str]:

@@ -238,7 +238,7 @@ def test_each_instance_is_closed_and_its_folder_removed_even_after_a_failure(mon
     [
         (timers.OtherNames, "", 'set methods = { add = "NAME" }'),
         (timers.Intervals, "methods.run_due=step", "methods.run_due names 'step'"),
-        (timers.Intervals, PERSISTENT, "a job's callback cannot be saved"),
+        (timers.Intervals, PERSISTENT, "needs jobs without callbacks"),
         (samples.Once, PERSISTENT, "needs a parameter such as `folder` or `path`"),
     ],
 )

@@ -109,7 +109,7 @@ def test_a_new_crash_or_hang_on_a_valid_input_fails(tmp_path, verb, statement):
     change(project, "    return LIT", f"    while 'DELETE' in sql: {statement}\n    return LIT")
     output = diff(project, 1, "sql")
     assert f"subject now {verb}" in output
-    assert ("not compared: the last inputs" in output) == (verb == "hangs")
+    assert ("not tested: the last inputs" in output) == (verb == "hangs")
 
 
 def test_a_reworded_error_and_a_varying_result_are_no_difference(tmp_path):

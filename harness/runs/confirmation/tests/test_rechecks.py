@@ -59,7 +59,7 @@ def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     done = rows.fuzz("run", "rows", "--executions", "30")
     assert done.code == 1
     assert " regressed, confirmed " in done.stdout
-    assert "0 new crashes, 1 known, 1 of them regressed; " in done.stdout
+    assert "0 new crashes, 1 regressed; " in done.stdout
     assert run(rows) == 0  # the return has been reported
     assert state(rows) == "regressed"
 
