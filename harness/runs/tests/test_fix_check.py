@@ -88,4 +88,4 @@ def test_a_run_owes_a_crash_that_no_search_finds_and_replays_each_witness(tmp_pa
 
     guard(farm, first)
     done = run(farm, "fuzz_rows.py")
-    assert (done.code, "1 of them regressed" in done.stdout) == (1, True), done
+    assert (done.code, ", 1 regressed" in done.stdout) == (1, True), done
