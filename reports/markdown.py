@@ -15,7 +15,7 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output import account_lines, outlook, trends
-from fuzzfarm.harness.output.findings import OLD, more_members
+from fuzzfarm.harness.output.findings import age_of, crash_counts, more_members
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted, kind_name
@@ -120,19 +120,12 @@ def _summary(run: LoggedRun) -> Iterator[str]:
         yield f"- Started: {_moment(run.first_s)}"
     if run.finished is None:
         yield f"- Ended: **not finished**; the last event came after {run.wall_s:.1f} s"
-        counts = [f"{len(run.crashes)} so far"]
+        yield f"- Found: {counted(len(run.crashes), 'crash', 'es')} so far"
     else:
         done = run.finished
         how = inline(changes_layout.STOP_REASONS.get(done.reason, done.reason))
         yield f"- Ended: {how}, after {run.wall_s:.1f} s, exit code {done.exit_code}"
-        counts = [
-            f"{len(done.new_crashes)} new",
-            f"{len(done.known_crashes)} known",
-            f"{len(done.flaky_crashes)} flaky",
-        ]
-        if done.possible_crashes:
-            counts.append(f"{len(done.possible_crashes)} of them only possible")
-    yield f"- Crashes: {', '.join(counts)}"
+        yield f"- Found: {crash_counts(done)}, {len(done.flaky_crashes)} flaky"
 
 
 def _jobs(run: LoggedRun) -> Iterator[str]:
@@ -220,7 +213,8 @@ def _crashes(
     former: dict[str, list[str]] = {}
     for old, new in run.renamed.items():
         former.setdefault(new, []).append(old)
-    urgent = {crash for crash, found in run.crashes.items() if _age(found, run) == "new"}
+    ages = {crash: _age(found, run) for crash, found in run.crashes.items()}
+    urgent = {crash for crash, age in ages.items() if age in ("new", "regressed")}
     likely = {crash for crash, found in run.crashes.items() if not found.doubt}
 
     def order(group: CrashesGrouped) -> tuple[bool, bool]:
@@ -238,14 +232,12 @@ def _crashes(
             report = [*layout.report(finding), *layout.further_lines(findings[1:])]
             yield from (f"  {line}" for line in fence("\n".join(report)).split("\n"))
         if others:
-            yield f"  - {more_members([_age(it, run) for it in others], _age(first, run))}"
+            yield f"  - {more_members([ages[other.crash] for other in others], ages[first.crash])}"
             yield from (f"  {item}" for item in group_items(group))
 
 
 def _age(found: CrashFound, run: LoggedRun) -> str:
-    if run.finished is not None and found.crash in run.finished.old_crashes:
-        return OLD
-    return "new" if found.new else "known"
+    return age_of(found, run.finished.old_crashes if run.finished else ())
 
 
 def _crash(

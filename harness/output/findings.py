@@ -89,7 +89,8 @@ def triage_options(found: CrashFound) -> str:
     return found.replay.partition(found.crash)[2]
 
 
-def _age(found: CrashFound, old: Collection[str]) -> str:
+def age_of(found: CrashFound, old: Collection[str]) -> str:
+    """Return a crash's label, such as "new". `old` are the crashes that the base has too."""
     if found.crash in old:
         return OLD
     age = "new" if found.new else "accepted" if found.accepted else "known"
@@ -98,7 +99,7 @@ def _age(found: CrashFound, old: Collection[str]) -> str:
 
 def _state(found: CrashFound, old: Collection[str]) -> str:
     replays = f" (reproduced {found.reproduced})" if found.reproduced else ""
-    return f"{_age(found, old)}, {found.state}{replays}"
+    return f"{age_of(found, old)}, {found.state}{replays}"
 
 
 def crashes(
@@ -224,7 +225,7 @@ def _briefly(
     first, *others = (record.found[crash] for crash in group.crashes)
     finding, further = _findings(record, group)
     if finding is not None and group.harm and not layout.is_verbose:
-        line = group_line(group, finding, _age(first, old), layout.width)
+        line = group_line(group, finding, age_of(first, old), layout.width)
         yield from fitting.fitted([line], layout.terminal)
         return
     if layout.is_verbose or finding is None:
@@ -233,7 +234,7 @@ def _briefly(
             yield f"  {_others(first, others, old)}"
     else:
         more = f" (and {len(others)} more)" if others else ""
-        heading = f"{first.crash}  {_age(first, old)}{more}: {finding.title}"
+        heading = f"{first.crash}  {age_of(first, old)}{more}: {finding.title}"
         yield from fitting.fitted([heading], layout.width)
     if finding is None:
         return
@@ -281,10 +282,10 @@ def _standing(found: CrashFound) -> tuple[bool, bool, int]:
 
 def _others(first: CrashFound, others: Sequence[CrashFound], old: Collection[str]) -> str:
     """Count the other members of a group. If `first` is known, name one that is not."""
-    text = more_members([_age(found, old) for found in others], _age(first, old))
+    text = more_members([age_of(found, old) for found in others], age_of(first, old))
     urgent = [it for it in (first, *others) if (it.new or it.regressed) and it.crash not in old]
     if urgent and urgent[0] is not first:
-        return f"{text}, such as the {_age(urgent[0], old)} {urgent[0].crash}"
+        return f"{text}, such as the {age_of(urgent[0], old)} {urgent[0].crash}"
     return text
 
 

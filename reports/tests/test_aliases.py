@@ -64,7 +64,7 @@ def test_a_chain_of_merges_counts_once(home, build):
     merged = merge(home, merge(home, first, second), last)
     page = build("markdown")
     assert "no longer" not in page
-    assert "2 new, 0 known, 0 flaky" in page
+    assert "2 new crashes, 0 known, 0 flaky" in page
     assert page.count("fuzz replay") == 2
     assert f"fuzz replay {last.id}" in page
     record = json.loads(build("json"))

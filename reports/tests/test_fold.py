@@ -102,6 +102,15 @@ def page(run: LoggedRun, stored: dict[str, Crash] | None = None, option: str = "
     return markdown(run, stored if stored is not None else {CRASH.id: CRASH}, option)
 
 
+@pytest.mark.parametrize("label", ["regressed", "old"])
+def test_a_crash_is_counted_under_the_label_of_its_line(label):
+    found = FOUND._replace(new=False, regressed=label == "regressed")
+    end = RunFinished("budget", 1, (), (CRASH.id,), (), 60.2, **{f"{label}_crashes": (CRASH.id,)})
+    text = page(fold("r", journal([EVENTS[0], (A, found), (None, end)])))
+    assert f"- Found: 0 new crashes, 1 {label}, 0 flaky" in text
+    assert f"`{CRASH.id}`, {label}" in text
+
+
 def test_a_whole_run() -> None:
     """The report shows jobs, time shares, coverage, crashes and replay commands."""
     run = fold("r", journal(EVENTS))
@@ -115,7 +124,7 @@ def test_a_whole_run() -> None:
         "`resp`, `sql`; time budget 60 s, 2 workers, seed 7",
         "- Started: 2023-11-14 22:13:20 UTC",
         "- Ended: time budget used up, after 60.2 s, exit code 1",
-        "- Crashes: 1 new, 0 known, 0 flaky",
+        "- Found: 1 new crash, 0 known, 0 flaky",
         f"| `{A}` | 8.1.0 | 67% | 20.0 | 123,456 | 6,173 | 12 | 34 | 5 | 1 | 0.500 | 8 s ago "
         "| about 15% in another 60 s |",
         f"- `{A}`: a worker died from SIGSEGV, 2×",
@@ -138,7 +147,7 @@ def test_a_run_that_did_not_finish() -> None:
     assert run.problems == ["no RunFinished event: the run is still active or was killed"]
     text = page(run)
     assert "**not finished**; the last event came after 6.0 s" in text
-    assert "Crashes: 1 so far" in text
+    assert "Found: 1 crash so far" in text
     assert f"| `{B}` | – | 50% | 10.0 | 900 |" in text
     assert f"`{C}` was never started" in text
 
