@@ -130,7 +130,8 @@ def _write_program(target: str, known: Registry, language: str, operation: str |
     if others and operation is None:
         click.echo(f"the glue calls {_described(first)}", err=True)
         for other in others:
-            click.echo(f"for {_described(other)}, add --operation {other.name}", err=True)
+            again = f"run this again with --operation {other.name}"
+            click.echo(f"{again} for {_described(other)}", err=True)
     click.echo(f"fill in {os.path.relpath(next(iter(planned.files)))}, and then run:", err=True)
     click.echo(save_command(target))
 

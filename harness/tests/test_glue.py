@@ -102,6 +102,16 @@ def test_settings_and_a_filled_glue_are_kept(tmp_path):
     assert ("# mine" in text, "hiredis" in text, text.count("command = ")) == (True, True, 1)
 
 
+def test_the_advice_for_another_operation_works(tmp_path):
+    farm = programs.empty_project(tmp_path, "c")
+    lines = farm.fuzz("new", "resp", "--language", "c").stderr.splitlines()
+    assert "the glue calls a function like parse(data)" in lines
+    other = "an object with the methods new, feed, close"
+    assert f"run this again with --operation parser for {other}" in lines
+    assert farm.fuzz("new", "resp", "--language", "c", "--operation", "parser").code == 0
+    assert (farm.project / "pyproject.toml").read_text().count("command = ") == 2
+
+
 def test_a_crate_without_a_library_gets_advice(tmp_path):
     farm = programs.empty_project(tmp_path, "rust")
     assert "src/lib.rs" not in farm.fuzz("new", "sql", "--language", "rust").stderr
