@@ -138,6 +138,17 @@ def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     check_both_at_once(farm, "src/rows/core.py", jobs=2)
 
 
+@pytest.mark.integration
+def test_the_copy_of_a_crash_names_its_original(tmp_path):
+    project = committed(tmp_path, PACKAGE | {"fuzz/fuzz_rows.py": HARNESS}).project
+    farm = Farm(tmp_path / "home", project, variables={"PYTHONPATH": f"{ROOT}:{project}/src"})
+    edit(project / "src/rows/core.py", "[1]", "[2]")
+    events = map(json.loads, gate(farm, "--json").stdout.splitlines())
+    originals = {event["crash"]: event["same_as"] for event in events if "same_as" in event}
+    (copy,) = (crash for crash, original in originals.items() if original)
+    assert originals.keys() == {copy, originals[copy]}
+
+
 def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys):
     found = CrashFound("crash-1", True, "confirmed", "5/5", "exception", "KeyError", 1, "replay")
     test = SuiteTestFinished("test_rows.py::test_parse", 9, 1.0, 1, ("fingerprint",), "")
