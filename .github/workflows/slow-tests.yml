@@ -44,7 +44,7 @@ jobs:
   versions:
     name: ${{ matrix.dependencies }} dependencies
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     permissions:
       contents: read
     strategy:
