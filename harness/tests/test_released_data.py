@@ -1,4 +1,4 @@
-"""The crashes, contracts and glue that releases 0.2.0 and 0.3.0 really wrote keep working.
+"""The crashes, contracts and glue that earlier releases really wrote keep working.
 
 Each folder of `released/` has a project and its state directory. Only the paths of the machine
 were replaced in them.
