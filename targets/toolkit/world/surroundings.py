@@ -197,15 +197,32 @@ def _rebind(module_name: str, module: object, replacements: dict[int, _Replaceme
     for name, value in members:
         if id(value) in replacements:
             namespace[name] = replaced(value)
-    # `isinstance` would read `__class__`, for which a lazy proxy loads its object.
-    classes = [value for _, value in members if issubclass(type(value), type)]
-    methods = [member for kind in classes for member in namespace_of(kind).items()]
-    for _, function in (*members, *methods):
-        if type(function) is types.FunctionType and function.__module__ == module_name:
-            if function.__defaults__:
-                function.__defaults__ = tuple(map(replaced, function.__defaults__))
-            keywords = function.__kwdefaults__ or {}
-            keywords.update({key: replaced(value) for key, value in keywords.items()})
+    for function in _functions_among([value for _, value in members], module_name):
+        if function.__defaults__:
+            function.__defaults__ = tuple(map(replaced, function.__defaults__))
+        keywords = function.__kwdefaults__ or {}
+        keywords.update({key: replaced(value) for key, value in keywords.items()})
+
+
+def _functions_among(found: list[Any], module_name: str) -> Iterator[types.FunctionType]:
+    """Yield a module's functions and methods, including those that a decorator hides."""
+    seen = set()
+    members = {id(value) for value in found}
+    for value in found:
+        # `isinstance` would read `__class__`, for which a lazy proxy loads its object.
+        kind = type(value)
+        if id(value) in seen:
+            continue
+        seen.add(id(value))
+        if kind is types.FunctionType:
+            if value.__module__ == module_name:
+                yield value
+            found += (*vars(value).values(), *gc.get_referents(*value.__closure__ or ()))
+        elif issubclass(kind, type):
+            if id(value) in members or namespace_of(value).get("__module__") == module_name:
+                found += namespace_of(value).values()
+        elif callable(value) or issubclass(kind, classmethod | functools.partialmethod):
+            found += (*gc.get_referents(value), *namespace_of(value).values())
 
 
 @contextlib.contextmanager

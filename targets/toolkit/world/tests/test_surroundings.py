@@ -62,3 +62,57 @@ def test_a_simulation_may_end_while_another_thread_reads_the_clock(monkeypatch):
 
     monkeypatch.setattr(surroundings, "_simulations", simulations)
     assert surroundings._simulation_of(types.SimpleNamespace(f_globals=Globals())) is None
+
+
+DECORATED = """
+import sys, types
+from fuzzfarm.targets.toolkit.world import surroundings
+
+SOURCE = '''
+import functools, time
+
+def wrapping(function):
+    return functools.wraps(function)(lambda *arguments: function(*arguments))
+
+def hiding(function):
+    return lambda *arguments: function(*arguments)
+
+class Calling:
+    def __init__(self, function):
+        self.function = function
+
+    def __call__(self, *arguments):
+        return self.function(*arguments)
+
+class Holder:
+    @classmethod
+    def of_class(cls, clock=time.monotonic): return clock()
+    @staticmethod
+    @wrapping
+    def static(*, clock=time.monotonic): return clock()
+
+@hiding
+class Hidden:
+    @wrapping
+    @hiding
+    def __init__(self, clock=time.monotonic): self.now = clock()
+
+readers = [Holder.of_class, Holder.static, lambda: Hidden().now]
+@Calling
+def called(clock=time.monotonic): return clock()
+@functools.lru_cache(0)
+def cached(clock=time.monotonic): return clock()
+'''
+early = sys.modules["early"] = types.ModuleType("early")
+exec(SOURCE, vars(early))
+surroundings.install(["early"])
+with surroundings.simulated(types.SimpleNamespace(monotonic=lambda: 7.0)):
+    print([read() for read in (*early.readers, early.called, early.cached)])
+"""
+
+
+def test_a_default_clock_is_replaced_behind_any_decorator():
+    done = subprocess.run(
+        [sys.executable, "-c", DECORATED], capture_output=True, text=True, check=False
+    )
+    assert done.stdout == f"{[7.0] * 5}\n", done.stderr
