@@ -61,6 +61,7 @@ class JudgedStore:
         self.log = StoreLog(subject)
         self.used_keys: Sequence[str] = KEYS
         self.cleans_up = not subject.is_private
+        self._left_keys: list[list[str]] = []
         self._is_quiet = False
         self._room_for: dict[Pairs, bool] = {}
         with contextlib.ExitStack() as cleanup:

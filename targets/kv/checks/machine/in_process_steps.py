@@ -103,9 +103,11 @@ class StoreSteps(JudgedStore):
             self.store.delete(key)
 
     def remove_later(self, keys: Sequence[str]) -> None:
-        """Delete keys at the end, if the store shares its data."""
+        """Delete keys at the end. A store that shares its data loses them after a failure too."""
+        left = [*keys]
+        self._left_keys.append(left)
         if self.cleans_up:
-            self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
+            self._cleanup.callback(lambda: [self.store.delete(key) for key in left])
 
     def finish(self, first_reads: Sequence[str] = ()) -> None:
         """Read each key now and after each deadline unless a step has failed, and then close.
@@ -122,6 +124,11 @@ class StoreSteps(JudgedStore):
                     self.wait(time_s - self.timeline.elapsed_s)
                     for name in (*first_reads, "get"):
                         self._read_all(name)
+            # Every store gets these calls, so that a test case does not depend on the sample
+            # which has shown whether the store shares its data.
+            for left in reversed(self._left_keys):
+                while left:
+                    self.remove_stale([left.pop(0)])
             self.close()
 
     def _read_all(self, name: str) -> None:
