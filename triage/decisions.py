@@ -7,7 +7,7 @@ import pathlib
 import shutil
 from collections.abc import Callable, Iterable
 
-from fuzzfarm.harness.crashes import input_records, regressions, rulings
+from fuzzfarm.harness.crashes import input_records, regressions, rulings, stored_cases
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
@@ -74,9 +74,12 @@ def keep_input(found: Found, folder: str, crash: Crash, *, is_accepted: bool) ->
     inputs = {regressions.name_of_example(crash.id, data): data for data in further}
     is_from_accept = is_accepted and not was_kept
     record = input_records.InputRecord(crash.package, needs_of_stored(crash), is_from_accept)
+    is_generated = stored_cases.is_generated(crash.example.failure)
     for name, data in (inputs | {crash.id: crash.data}).items():
-        path = regressions.keep(found, folder, name, data)
-        input_records.write(path, dataclasses.replace(record, meaning=meaning_of(data)))
+        content = stored_cases.encoded(data) if is_generated else bytes(data)
+        path = regressions.keep(found, folder, name, content)
+        meaning = meaning_of(data) if content == data else None
+        input_records.write(path, dataclasses.replace(record, meaning=meaning))
     return path
 
 

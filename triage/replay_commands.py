@@ -25,7 +25,7 @@ def with_input(crash: Crash) -> list[str]:
     example = crash.example
     if example.has_secret:
         return []
-    data, decode = example.data, "base64 -d"
+    data, decode = example.file, "base64 -d"
     if len(data) > MAX_PLAIN_BYTES:
         data, decode = gzip.compress(data, mtime=0), "base64 -d | gunzip"
     if len(data) > MAX_PACKED_BYTES:

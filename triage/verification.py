@@ -6,13 +6,13 @@ import dataclasses
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import rulings, stored_cases
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
+from fuzzfarm.harness.crashes.crash import Crash, Trial, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
-from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs import input_conversion, replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_cases import ReplayCase
@@ -76,7 +76,7 @@ def verify(
     outcomes: list[ReplayOutcome] = []
     done = _of_examples(home, job, crash, times, outcomes)
     if done.trial.failed:
-        return done
+        return dataclasses.replace(done, crash=_converted(home, job, done.crash, outcomes[0]))
     unshown = Unshown(done.crash, outcomes, done.trial.tries, done.trial.reason)
     is_fix = unshown.looks_fixed(job)
     (found,) = fix_check.check(home, job, [unshown], effort)
@@ -97,6 +97,16 @@ def verify(
         trial = dataclasses.replace(again.trial, failed=1, tries=again.trial.tries + 1)
         again = Verified(crashes.change(home, crash.id, lambda known: tried(known, trial)), trial)
     return dataclasses.replace(again, others=done.others, is_incomplete=is_fix)
+
+
+def _converted(home: Home, job: Job, crash: Crash, first: ReplayOutcome) -> Crash:
+    """Return a crash with the values of its inputs, given the first outcome of its example."""
+    failure = first.failure
+    if failure is None or not stored_cases.is_generated(failure):
+        return crash
+    if first.fingerprint == exact_fingerprint(crash):
+        crash = input_conversion.convert_example(home, crash, failure)
+    return input_conversion.convert_witnesses(home, job, crash)
 
 
 def _of_examples(

@@ -54,6 +54,7 @@ from fuzzfarm.targets.toolkit.permissions import ISOLATE
 _CRASH: Final = re.compile(r"crash-.*|[0-9a-f]+")
 TIMES = "Replay N times, each time in a new process."
 PYTEST = "Replay on the Hypothesis tests that pytest collects from PATH, which may have options."
+CONVERT = "Rewrite each file that has only a generator's decisions with the values that they give."
 VERBOSE = "Also print the decorators that reproduce a Hypothesis test case."
 
 
@@ -78,6 +79,7 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @click.option("--verbose", "-v", "is_verbose", is_flag=True, help=VERBOSE)
+@click.option("--convert", is_flag=True, help=CONVERT)
 @python_option
 @consent
 @no_sandbox
@@ -112,7 +114,7 @@ def command(
     store = open_home(home or default_root())
     registry = discover()
     inputs, selection = (words, suite_of(suite)) if suite else divided_arguments(words)
-    if (files := _files(inputs, selection)) is not None:
+    if (files := _files(inputs, selection, needs_files=others["convert"])) is not None:
         from fuzzfarm.harness.commands import replay_many
 
         assigned = assigned_arguments(files, selection or "", options, registry)
@@ -121,6 +123,8 @@ def command(
             (replay_cases.job_of(ReplayCase(b"", text, with_), registry, store), own)
             for text, own in assigned.items()
         ]
+        if others["convert"]:
+            replay_many.convert(store, work)
         return replay_many.replay(store, work, times, as_json=as_json, is_verbose=is_verbose)
     case = _case(store, inputs[0], selection, registry, options)
     selection_options.require_use(options, [case.selection])
@@ -172,16 +176,21 @@ def _record(job: Job, case: ReplayCase, outcomes: Sequence[ReplayOutcome]) -> di
     }
 
 
-def _files(inputs: Sequence[str], selection: str | None) -> list[pathlib.Path] | None:
+def _files(
+    inputs: Sequence[str], selection: str | None, *, needs_files: bool
+) -> list[pathlib.Path] | None:
     """Return the files of a folder or of several paths, or None for a crash ID or a single file.
 
     Raise FarmError if a path is missing, and MissingError if the folders are empty.
     """
     first = inputs[0]
-    if len(inputs) == 1 and not (is_input(first) and pathlib.Path(first).is_dir()):
+    is_folder = is_input(first) and pathlib.Path(first).is_dir()
+    if needs_files and not is_input(first):
+        raise FarmError(f"--convert takes files, but {first} is none: name regression inputs")
+    if len(inputs) == 1 and not (is_folder or needs_files):
         return None
     if selection is None:
-        raise _needs_selection(first, "folder")
+        raise _needs_selection(first, "folder" if is_folder else "file")
     for text in inputs:
         if not os.path.lexists(text):
             raise FarmError(

@@ -9,19 +9,22 @@ from typing import Any, Final
 
 import click
 
+from fuzzfarm.harness.crashes import stored_cases
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
+from fuzzfarm.harness.failures.meaning import attached, meaning_of
 from fuzzfarm.harness.jobs import input_files, replay_cases, replay_meaning
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.caveats import Kind
 
 PASSED: Final = "passed"
 FAILED: Final = "failed"
@@ -72,6 +75,16 @@ def replay(
     return 1 if failures else code
 
 
+def convert(home: Home, work: Sequence[tuple[Job, Sequence[pathlib.Path]]]) -> None:
+    """Rewrite each file that has only a generator's decisions with the values that they give."""
+    for job, files in work:
+        for item, (outcome,) in _outcomes(home, job, files, 1):
+            if outcome.bare is not None:
+                content = stored_cases.encoded(attached(item.data, outcome.bare))
+                write_atomic(pathlib.Path(item.name), content)
+                click.echo(f"{item.name}: converted", err=True)
+
+
 def _outcomes(
     home: Home, job: Job, files: Sequence[pathlib.Path], times: int
 ) -> Iterator[tuple[Input, list[ReplayOutcome]]]:
@@ -79,13 +92,19 @@ def _outcomes(
     outcomes: list[ReplayOutcome] = []
     with replay_cases.replaying(home, job) as replayer:
         for item, outcome in input_files.replayed(job, replayer, inputs):
-            if change := replay_meaning.change_in(outcome):
+            if change := replay_meaning.change_in(outcome) or _why_not_run(item, outcome):
                 outcomes.append(ReplayOutcome(refused=change, exit_code=MissingError.exit_code))
             else:
                 outcomes.append(outcome)
             if len(outcomes) == times:
                 yield item, outcomes
                 outcomes = []
+
+
+def _why_not_run(item: Input, outcome: ReplayOutcome) -> str:
+    """Return why the stored values or calls of an input did not reach the code, or else ""."""
+    reasons = (text for kind, text in outcome.caveats if kind is Kind.NOT_RUN)
+    return next(reasons, "") if meaning_of(item.data) else ""
 
 
 def _described(job: Job, failure: Failure, data: bytes, *, is_verbose: bool) -> Record:

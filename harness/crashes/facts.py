@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
-from fuzzfarm.harness.crashes import stored_meanings, witnesses
+from fuzzfarm.harness.crashes import stored_cases, stored_meanings, witnesses
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.secrets.masking import blanked
@@ -88,6 +88,11 @@ class Example:
         """The record that is left of this example when another one takes its place."""
         data = stored_meanings.input_of(self.data, self.failure)
         return witnesses.of(data, self.selection, self.replaced_s)
+
+    @property
+    def file(self) -> bytes:
+        """The input as a file has it. That of a generated one has its calls or values."""
+        return stored_cases.file_of(self.data, self.failure)
 
     @property
     def replay_selection(self) -> str:

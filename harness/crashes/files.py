@@ -34,8 +34,8 @@ class Files(Protocol):
     def trace(self) -> bytes:
         """Return the first `TRACE_BYTES` of `trace.txt`, or b"" if there is no such file."""
 
-    def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Return the content of the file `name` if it has exactly this size.
+    def up_to(self, name: str, size_bytes: int) -> bytes | None:
+        """Return the content of the file `name` if it has at most this size.
 
         Otherwise return None without reading it.
         """
@@ -62,11 +62,11 @@ class OnDisk:
         except FileNotFoundError:
             return b""
 
-    def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Return the content of a file if it has exactly this size, and otherwise None."""
+    def up_to(self, name: str, size_bytes: int) -> bytes | None:
+        """Return the content of a file if it has at most this size, and otherwise None."""
         path = self.folder / name
         try:
-            return path.read_bytes() if _size_bytes(path) == size_bytes else None
+            return path.read_bytes() if _size_bytes(path) <= size_bytes else None
         except FileNotFoundError:
             return None
 
@@ -89,10 +89,10 @@ class InMemory:
         """Return the beginning of `trace.txt`."""
         return self.content.get("trace.txt", b"")[:TRACE_BYTES]
 
-    def of_size(self, name: str, size_bytes: int) -> bytes | None:
-        """Return the content of a file if it has exactly this size, and otherwise None."""
+    def up_to(self, name: str, size_bytes: int) -> bytes | None:
+        """Return the content of a file if it has at most this size, and otherwise None."""
         data = self.content.get(name)
-        return data if data is not None and len(data) == size_bytes else None
+        return data if data is not None and len(data) <= size_bytes else None
 
 
 def _checked_facts(data: bytes | None) -> bytes:

@@ -34,11 +34,12 @@ from fuzzfarm.harness.crashes.crash import (
 )
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.facts import Gap, Return, Widening
-from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
+from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, Files, InMemory, OnDisk
 from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.support.home import Home, write_atomic
+from fuzzfarm.targets.toolkit import case_files
 from fuzzfarm.targets.toolkit.trial_evidence import Evidence, Moment
 
 _SCHEDULE: Final = "Fault schedule:"
@@ -149,7 +150,7 @@ def create(home: Home, crash: Crash) -> None:
     try:
         staging.chmod(0o755)  # mkdtemp uses 0700, but other users may read a state directory
         # No reader sees these files before the folder is renamed, so they need no temporary names.
-        _write(staging / "input", crash.data)
+        _write(staging / "input", crash.example.file)
         _write(staging / "trace.txt", _trace(crash))
         _write(staging / "crash.json", _encoded(crash))
         _copy_samples(staging, crash)
@@ -166,7 +167,7 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
     """
     folder = home.crash(crash.id)
     if crash.example != known.example:
-        write_atomic(folder / "input.next", crash.data)
+        write_atomic(folder / "input.next", crash.example.file)
         write_atomic(folder / "crash.json", _encoded(crash))
         (folder / "input.next").replace(folder / "input")
         write_atomic(folder / "trace.txt", _trace(crash))
@@ -190,7 +191,7 @@ def _copy_samples(folder: pathlib.Path, crash: Crash) -> None:
     shutil.rmtree(folder / samples.FOLDER, ignore_errors=True)
     for sample in crash.samples:
         (folder / samples.FOLDER).mkdir(exist_ok=True)
-        (folder / samples.FOLDER / sample.name).write_bytes(sample.data)
+        (folder / samples.FOLDER / sample.name).write_bytes(sample.file)
 
 
 def _write(path: pathlib.Path, data: bytes) -> None:
@@ -374,9 +375,11 @@ def _text(files: Files) -> str:
 def _input(files: Files, sha256: str, size_bytes: int) -> bytes:
     """Return the input whose hash is in `crash.json`, even if the last update was interrupted."""
     for name in ("input", "input.next"):
-        data = files.of_size(name, size_bytes)
-        if data is not None and hashlib.sha256(data).hexdigest() == sha256:
-            return data
+        # The file of a generated input also has its values, which `crash.json` repeats.
+        content = files.up_to(name, 2 * size_bytes + MAX_JSON_BYTES)
+        for data in () if content is None else (content, case_files.decisions_in(content)):
+            if hashlib.sha256(data).hexdigest() == sha256:
+                return data
     raise ValueError(f"the crash's `input` file is missing or does not have the SHA-256 {sha256}")
 
 

@@ -10,6 +10,7 @@ import dataclasses
 import json
 import pathlib
 
+from fuzzfarm.harness.crashes import stored_cases
 from fuzzfarm.harness.crashes.needs import Need, from_records
 from fuzzfarm.harness.failures import meaning as meanings
 from fuzzfarm.harness.failures.meaning import Meaning
@@ -29,7 +30,7 @@ class InputRecord:
     is_from_accept: bool = False
     """Whether only `triage accept` has asked for the input, so that its undo removes it."""
     meaning: Meaning | None = None
-    """The values of a Hypothesis test case."""
+    """The values of an input whose file lacks them, such as a test case of a suite."""
 
 
 def read(input_path: pathlib.Path) -> InputRecord:
@@ -49,11 +50,19 @@ def read(input_path: pathlib.Path) -> InputRecord:
 
 
 def with_meaning(input_path: pathlib.Path, data: bytes) -> bytes:
-    """Return the content of a file with the meaning in its record, if it is a regression input."""
+    """Return the input in a file, with the meaning that the file or its record has.
+
+    Raise FarmError if that is damaged.
+    """
     path = input_path.absolute()
-    if path.parent.parent.name != FOLDER and not path.match("testdata/fuzz/*/*"):
-        return data
-    return meanings.attached(data, read(path).meaning)
+    is_kept = path.parent.parent.name == FOLDER or path.match("testdata/fuzz/*/*")
+    try:
+        case = stored_cases.decoded(data, is_trusted=is_kept)
+    except ValueError as error:
+        raise FarmError(f"{input_path}: {error}; revert its last change") from None
+    if case is not None:
+        return case
+    return meanings.attached(data, read(path).meaning) if is_kept else data
 
 
 def write(input_path: pathlib.Path, record: InputRecord) -> None:

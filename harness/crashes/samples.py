@@ -14,7 +14,7 @@ import itertools
 from collections.abc import Iterable
 from typing import Any, Final
 
-from fuzzfarm.harness.crashes import stored_meanings
+from fuzzfarm.harness.crashes import stored_cases, stored_meanings
 from fuzzfarm.harness.failures import failure as failures
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.case_report import MAX_CAUSES
@@ -45,6 +45,11 @@ class Sample:
     def input(self) -> bytes:
         """The input to replay, with its meaning if it is a Hypothesis test case."""
         return stored_meanings.input_of(self.data, self.failure)
+
+    @property
+    def file(self) -> bytes:
+        """The content of its file in `FOLDER`."""
+        return self.data if self.failure is None else stored_cases.file_of(self.data, self.failure)
 
     @property
     def name(self) -> str:

@@ -68,7 +68,7 @@ def completeness(failure: Failure) -> int:
     if report is None or report.meaning is None:
         return 0
     sources = sum(bool(value.source) for value in report.meaning.values())
-    return 1 + bool(report.meaning.owner) + sources
+    return 1 + bool(report.meaning.owner) + bool(report.meaning.calls) + sources
 
 
 def is_data(value: Value) -> bool:

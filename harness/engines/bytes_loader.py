@@ -34,6 +34,10 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
         from fuzzfarm.harness.engines import stored_arguments  # no other check needs its imports
 
         loaded.adapter.adapt = stored_arguments.adapted
+    if loaded.subject.kit and not request.instrumented:
+        from fuzzfarm.harness.engines import stored_kit_inputs  # no other check needs its imports
+
+        run = stored_kit_inputs.on_stored_values(run, load(loaded.subject.kit).inputs)
     mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
     if mutate is not None and mutate in vars(type(loaded.adapter)).values():
         mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject

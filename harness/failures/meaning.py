@@ -5,7 +5,12 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
+
+KIT: Final = "kit"
+"""The `Meaning.generator` of an input that has decisions of a kit's generators."""
+LISTS: Final = "lists"
+"""The `Meaning.generator` of a kit's input that spells out all its values."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -53,11 +58,11 @@ class Step:
     draw_sites: int = 0
     """The number of places in that code that draw a value."""
 
-    def is_repeated_by(self, other: Step) -> bool:
+    def is_repeated_by(self, other: Step, *, has_same_generator: bool = False) -> bool:
         """Return whether another step has called the same function with the same values."""
         if self.rule != other.rule or not _are_same(self.arguments, other.arguments):
             return False
-        if self.code and self.code == other.code:
+        if has_same_generator and self.code and self.code == other.code:
             return True  # only the code under test can have changed what the function draws
         return self.draw_sites == other.draw_sites and _are_same(self.draws, other.draws)
 
@@ -96,14 +101,23 @@ class Meaning:
     strategies: str = ""
     """A digest of the strategies, if one of them failed. There are no steps then."""
     owner: Owner | None = None
+    calls: tuple[str, ...] = ()
+    """The calls that a machine has made on its subject. If there are any, they are the meaning."""
+    generator: str = ""
+    """The maker of the values: `KIT`, `LISTS`, or Hypothesis with its version."""
 
     def is_repeated_by(self, other: Meaning, *, has_failed: bool) -> bool:
         """Return whether a replay has made these calls, up to its failure if it had one."""
         if self.strategies:
             return has_failed
+        if self.calls:
+            count = len(other.calls) if has_failed and other.calls else len(self.calls)
+            return self.calls[:count] == other.calls[: len(self.calls)]
         if len(other.steps) < len(self.steps) and not (has_failed and other.steps):
             return False
-        return all(map(Step.is_repeated_by, self.steps, other.steps))
+        is_same = self.generator == other.generator
+        pairs = zip(self.steps, other.steps, strict=False)
+        return all(own.is_repeated_by(theirs, has_same_generator=is_same) for own, theirs in pairs)
 
     def values(self) -> Iterator[Value]:
         """Yield all arguments and draws."""
@@ -180,7 +194,14 @@ def from_record(record: Mapping[str, Any]) -> Meaning:
     """Convert the result of `dataclasses.asdict` back. Raise KeyError, TypeError or ValueError."""
     steps = tuple(map(step_from, record["steps"]))
     owner = _owner_from(record["owner"]) if record.get("owner") else None
-    return Meaning(steps, str(record["choices"]), str(record["strategies"]), owner)
+    return Meaning(
+        steps,
+        str(record["choices"]),
+        str(record["strategies"]),
+        owner,
+        calls=tuple(map(str, record.get("calls", ()))),
+        generator=str(record.get("generator", "")),
+    )
 
 
 def _owner_from(record: Mapping[str, Any]) -> Owner:

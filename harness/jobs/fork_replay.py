@@ -316,6 +316,7 @@ class ForkReplayer(Replayer):
         log = case_log.read(self._folder, self._data, is_rebuilt=self._of_choices is not None)
         outcome = self._combine_attempts(outcome)
         outcome = dataclasses.replace(outcome, is_doubtful=is_doubtful, log=log)
+        outcome = replay_meaning.with_origin(outcome, log.report if log else reply, self._data)
         if outcome.failure is None:
             return outcome
         failure = dataclasses.replace(outcome.failure, case=log.report if log else None)

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masked import remember
+from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
@@ -49,6 +50,10 @@ class ReplayOutcome:
     """The observations that limit what a pass proves; see `replay_evidence`."""
     log: CaseLog | None = dataclasses.field(default=None, compare=False)
     """The description of the Hypothesis test case that ran, if any."""
+    bare: Meaning | None = dataclasses.field(default=None, compare=False)
+    """The values that a generator has made, if the input had only its decisions."""
+    is_rebuilt: bool = dataclasses.field(default=False, compare=False)
+    """Whether the stored values ran, because the input's decisions now give others."""
 
     def __post_init__(self) -> None:
         if self.fingerprint:  # a stored crash may have only the digest of this fingerprint

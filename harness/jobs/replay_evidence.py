@@ -7,6 +7,7 @@ It is if the same test ran, the detector that saw the crash was active, and the 
 from __future__ import annotations
 
 import dataclasses
+import pathlib
 import time
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,6 +20,7 @@ from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.jobs import (
+    bare_inputs,
     replay_cases,
     replay_conditions,
     replay_meaning,
@@ -82,6 +84,8 @@ def gap_in(
         allowed = (text for kind, text in outcome.caveats if kind is Kind.ALLOWED_ERROR)
         if any(name.rpartition(".")[2] == error for name in allowed):
             return gap(f"the input still raises {error}, which is allowed", is_allowed=True)
+        if doubt := bare_inputs.doubt_about_crash(outcome, job, crash):
+            return gap(doubt)
         needs = replay_conditions.needs_of_stored(crash)
     reason = (
         replay_conditions.unmet(job, needs)
@@ -115,12 +119,18 @@ def _needs_switch(crash: Crash) -> bool:
     return shown.line.part in (Part.SWITCH, Part.WAITS)
 
 
-def needs_of_kept(job: Job, name: str, crash: Crash | None) -> Sequence[Need]:
-    """Return the needs of a regression input, given its crash if that is stored.
+def gap_in_kept(outcome: ReplayOutcome, job: Job, name: str, crash: Crash | None) -> Gap | None:
+    """Return why the replay of a regression input is no pass, given its crash if that is stored."""
+    path = regressions.folder_to_keep_in(job.selected) / name
+    if found := gap_in(outcome, job, None, _needs_of_kept(job, path, crash)):
+        return found
+    doubt = bare_inputs.doubt_about_kept(outcome, job, path)
+    return gap(doubt) if doubt else None
 
-    The input runs on every subject of its check, but the needs are those of one package.
-    """
-    kept = input_records.read(regressions.folder_to_keep_in(job.selected) / name)
+
+def _needs_of_kept(job: Job, path: pathlib.Path, crash: Crash | None) -> Sequence[Need]:
+    # The input runs on every subject of its check, but the needs are those of one package.
+    kept = input_records.read(path)
     if not kept.package and crash is not None and crash.package == job.package:
         return replay_conditions.needs_of_stored(crash)
     return kept.needs if kept.package == job.package else ()

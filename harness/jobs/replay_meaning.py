@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import renamed_tests
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.failures.meaning import Meaning, Owner, digest
+from fuzzfarm.harness.failures.meaning import LISTS, Meaning, Owner, digest, meaning_of
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.targets.support.secrets.masking import MASK, mask
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
@@ -25,6 +25,15 @@ def offer(data: bytes, stored: Meaning | None, test: str | None) -> Meaning | No
     name = renamed_tests.current_name(test, stored)
     owner = dataclasses.replace(stored.owner or Owner(test), test=test if MASK in name else name)
     return Meaning(owner=owner)
+
+
+def with_origin(outcome: ReplayOutcome, report: CaseReport | None, data: bytes) -> ReplayOutcome:
+    """Return an outcome with the origin of the values that a kit or a Hypothesis check has got."""
+    if report is None or report.test or report.meaning is None:
+        return outcome
+    is_bare = meaning_of(data) is None and report.meaning.generator not in ("", LISTS)
+    bare = report.meaning if is_bare else None
+    return dataclasses.replace(outcome, bare=bare, is_rebuilt=report.is_rebuilt)
 
 
 def with_reply(failure: Failure, reply: CaseReport | None, data: bytes) -> Failure:
@@ -47,7 +56,7 @@ def with_reply(failure: Failure, reply: CaseReport | None, data: bytes) -> Failu
 
 def has_changed(stored: Meaning, outcome: ReplayOutcome) -> bool:
     """Return whether the test must run on the stored values, given the outcome of the choices."""
-    if outcome.refused is not None and stored.steps and not outcome.is_blocked:
+    if outcome.refused is not None and (stored.steps or stored.calls) and not outcome.is_blocked:
         return True  # this version of Hypothesis may be unable to read the choices
     if outcome.log is None:
         return False
@@ -64,7 +73,9 @@ def combined(stored: Meaning, of_choices: ReplayOutcome, of_values: ReplayOutcom
         seen = failure.case.meaning
         meaning = stored if stored.choices else seen  # the text of an old crash has no digests
         if meaning is not None and seen is not None:
-            meaning = dataclasses.replace(meaning, owner=seen.owner)
+            meaning = dataclasses.replace(
+                meaning, owner=seen.owner, calls=meaning.calls or seen.calls
+            )
         case = dataclasses.replace(failure.case, meaning=meaning)
         text = "\n".join([_REBUILT, *case.arguments, failure.text])
         failure = dataclasses.replace(failure, case=case, text=text)

@@ -29,7 +29,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
-from fuzzfarm.harness.jobs.replay_evidence import gap_in, needs_of_kept
+from fuzzfarm.harness.jobs.replay_evidence import gap_in_kept
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.confirmation.findings import Findings
@@ -111,8 +111,7 @@ class CorpusReplay:
                     left_out += outcome.refused is not None and self._is_named(item)
                     yield from self._judge(job, item, outcome)
                     for name in owed.get(item.data, ()):
-                        needs = needs_of_kept(job, name, None)
-                        gap = None if outcome.failure else gap_in(outcome, job, None, needs)
+                        gap = None if outcome.failure else gap_in_kept(outcome, job, name, None)
                         detail = gap.reason if gap else "it was replayed"
                         yield Evidence(Owed.KEPT_INPUT, (name,), gap is None, detail)
                     if time.monotonic() - reported_s >= REPORT_S:

@@ -20,7 +20,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
-from fuzzfarm.harness.jobs import replay_cases, replay_evidence, witness_replays
+from fuzzfarm.harness.jobs import bare_inputs, replay_cases, replay_evidence, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
@@ -157,6 +157,10 @@ def _replay(
             found.failed, found.gap = failed, None
             return
         gap = replay_evidence.gap_in(outcome, job, None)
+        if outcome.bare is not None and any(each.is_rebuilt for each in found.unshown.outcomes):
+            # The example shows that the generator has changed, so this pass is of another input.
+            gap = replay_evidence.gap(bare_inputs.doubt_about_witness(crash))
+            found.gap = found.gap or gap
         found.passing += gap is None
         # Each sample of an unnamed crash may be a bug of its own.
         is_sample = any(sample.data == data for sample in crash.other_samples)

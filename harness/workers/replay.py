@@ -36,6 +36,7 @@ from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
     limits,
+    machine_calls,
     sanitizer,
     server_probes,
     servers,
@@ -45,7 +46,7 @@ from fuzzfarm.harness.workers import (
 )
 from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.loading import Describer, Loaded, load_job, send_limits
+from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
 from fuzzfarm.harness.workers.protocol import case_log, last_input, outlines
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import (
@@ -145,9 +146,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         return
     *earlier, data = input_sequences.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
-    case = loaded.case
-    spare = request["spare"]
-    run = loaded.run if case is None else telling(case, folder / PROGRAM, spare=spare)
+    run = telling(loaded, folder / PROGRAM, spare=request["spare"])
     runs = 0
     threads = set(threading.enumerate())
 
@@ -157,7 +156,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         last_input.write(memory, data)
         try:
             with contextlib.ExitStack() as stack:
-                if case is not None:
+                if loaded.case is not None:
                     stack.enter_context(case_log.writing(folder, is_last=runs > len(earlier)))
                 if runs > len(earlier):
                     stack.enter_context(stored_values.exchanging(folder))
@@ -167,14 +166,13 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
             return error
         return None
 
-    code: Any = execute.__code__
-    Watchdog(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
+    Watchdog(loaded.check.timeout_s, lambda: runs, execute.__code__, lambda: None).start()
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
         sanitizer.write_faults_to(fault.fileno())
         delayed = [*filter(servers.is_failure, map(execute, earlier))]
         undecided = remarks.untested_counts()
         rejected = remarks.rejection_counts()
-        if case is None:
+        if loaded.case is None:
             _record_notes(folder / NOTES)
         caveats.observed.clear()
         with rules.watching() as use, calls.recording() as made:
@@ -186,6 +184,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     error = None if servers.is_undecided(error) else error
     refusal = _refusal(loaded, error, undecided)
     if refusal or error is None:
+        machine_calls.store(loaded, attempts.latest(), None, folder)
         channel.send(refusal or Replayed(None, None))
         return
     # Showing the calls needs memory, which may be what has run out.
@@ -195,6 +194,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     # Calls cannot show a failure that needs earlier inputs.
     for message in _reports(loaded, spec, failed, judgement, request["explains"] and not earlier):
         channel.send(message)
+    machine_calls.store(loaded, failed.attempt, error, folder)
 
 
 def _confine(spec: Spec, loaded: Loaded, folder: pathlib.Path, *, is_limited: bool) -> None:
@@ -313,12 +313,15 @@ def _record_notes(path: pathlib.Path) -> None:
     notes.record_with(lambda line: os.write(fd, f"{line}\n".encode(errors="backslashreplace")))
 
 
-def telling(case: Describer, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
-    """Return a function that runs a test case and writes its steps to `path`.
+def telling(loaded: Loaded, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], object]:
+    """Return a function that runs an input, and writes the steps of a test case to `path`.
 
     Each line is flushed, because the process may die at any step. With `spare`, the outline that is
     written to the same folder includes spare steps.
     """
+    case = loaded.case
+    if case is None:
+        return loaded.run
 
     def write(item: object, program: TextIO) -> None:
         if isinstance(item, outlines.Outline):
@@ -330,7 +333,10 @@ def telling(case: Describer, path: pathlib.Path, *, spare: bool) -> Callable[[by
         with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
             notes.record_with(lambda line: print(line, file=program))
             try:
-                case.describe(data, lambda item: write(item, program))
+                if stored := machine_calls.requested():
+                    machine_calls.play(loaded, stored)
+                else:
+                    case.describe(data, lambda item: write(item, program))
             finally:
                 notes.record_with(None)
 

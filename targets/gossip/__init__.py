@@ -66,6 +66,7 @@ TARGET = Target(
             machine=f"{ME}.checks.machine:machine",
             summary="the cluster converges after any sequence of host and network failures",
             steps=30,
+            player=f"{ME}.explaining.stored_calls:PLAYER",
             subjects=(*NODES, CODE),
             weight=3.0,
             timeout_s=60.0,

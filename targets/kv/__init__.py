@@ -121,6 +121,7 @@ TARGET = Target(
         "machine": Machine(
             machine=f"{ME}.checks.machine.stores:machine",
             summary="every result matches a model of a store with expiry",
+            player=f"{ME}.explaining.stored_calls:PLAYER",
         ),
         "history": Fuzz(
             check=f"{ME}.checks.history:check",

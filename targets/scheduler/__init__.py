@@ -155,6 +155,7 @@ TARGET = Target(
             summary="a job runs when its expression is due, and at no other time",
             subjects=("reference", CODE),
             steps=20,
+            player=f"{ME}.explaining.stored_calls:PLAYER",
             # A correct search may try each minute of the four years up to a leap day.
             timeout_s=60.0,
             weight=0.5,

@@ -7,7 +7,7 @@ import textwrap
 
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.tests import machines, own_code
-from fuzzfarm.targets.toolkit import attempts, notes, rules
+from fuzzfarm.targets.toolkit import attempts, notes, rules, same_failure, stored_calls
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.references import load
@@ -62,7 +62,20 @@ def demonstrated(target, subject, run):
     finally:
         notes.record_with(None)
     assessment = stages.assessed(explainer, failed)
-    return stages.explained(assessment, explainer.explain(failed), failed, ())
+    demonstration = stages.explained(assessment, explainer.explain(failed), failed, ())
+    require_stored_calls_to_fail(target, failed)
+    return demonstration
+
+
+def require_stored_calls_to_fail(target, failed):
+    """Write the calls of a failure as text, and require that playing them fails in the same way."""
+    checks = load(f"fuzzfarm.targets.{target}:TARGET").checks.values()
+    for player in (load(check.player) for check in checks if getattr(check, "player", "")):
+        lines = [*map(str, player.calls_in(failed.subject, failed.attempt))]
+        if lines and same_failure.can_repeat(failed.error):
+            calls = [*map(stored_calls.parsed, lines)]
+            again = same_failure.error_of(player.play, failed.subject, calls)
+            assert same_failure.is_same(again, failed.error), (again, failed.error, lines)
 
 
 def transcript(demonstration):

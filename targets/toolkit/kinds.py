@@ -584,8 +584,10 @@ class Wire(Check):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _HypothesisCheck(Check):
-    """The base class of checks whose inputs are Hypothesis test cases, stored as choice
-    sequences."""
+    """The base class of checks whose inputs are Hypothesis test cases.
+
+    The corpus has them as choice sequences, in the format of Hypothesis's example database.
+    """
 
     engine = "choices"
     _pieces: ClassVar[Reference] = "fuzzfarm.targets.toolkit.hypothesis_tests:pieces"
@@ -604,8 +606,7 @@ class Property(_HypothesisCheck):
     """A check whose inputs are values from a Hypothesis strategy.
 
     `check` is a reference to a function `check(value, subject)`, which raises an exception if the
-    property does not hold. Inputs are stored as choice sequences, in the format of Hypothesis's
-    example database.
+    property does not hold. A failing test case is stored as its value.
     """
 
     strategy: Reference
@@ -618,7 +619,7 @@ class Property(_HypothesisCheck):
 class Machine(_HypothesisCheck):
     """A check that runs a Hypothesis `RuleBasedStateMachine` against a subject.
 
-    Inputs are stored as choice sequences, like those of a `Property`.
+    A failing test case is stored as its steps with their values.
     """
 
     is_state_machine: ClassVar[bool] = True
@@ -631,6 +632,8 @@ class Machine(_HypothesisCheck):
     summary: str
     steps: int = 50
     """The maximum number of rules that run in one test case."""
+    player: Reference = dataclasses.field(default="", kw_only=True)
+    """A reference to a `stored_calls.Player`, if the machine logs its calls of the subject."""
     timeout_s: float = dataclasses.field(default=10.0, kw_only=True)
 
 

@@ -1,7 +1,7 @@
 """Lets a state machine get new rules, while the test cases that users have stored keep replaying.
 
-A stored test case selects rules and values by their positions. Crashes and kept inputs also store
-their steps by name, so a new rule needs no revision: it changes only the meaning of corpus inputs.
+Choices select rules and values by their positions. Crashes and kept inputs store their calls or
+steps, so a new rule needs no revision: it changes only the meaning of corpus inputs.
 The mark has room for two revisions, so add no third. A revised machine works like this:
 
 - Its only `initialize` rule takes `data=st.data()`, and begins with `mark(data)`.

@@ -58,10 +58,10 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     for crash in chosen:
         found = target_of(crash, registry)
         path = keep_input(found, regressions.folder_for(crash, registry), crash, is_accepted=False)
-        click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")
+        click.echo(f"{crash.id}  {len(crash.example.file)} bytes written to {safe(str(path))}")
         for sample in crash.other_cases:
             other = path.with_name(regressions.name_of_example(crash.id, sample.data))
-            click.echo(f"{crash.id}  {len(sample.data)} bytes written to {safe(str(other))}")
+            click.echo(f"{crash.id}  {len(sample.file)} bytes written to {safe(str(other))}")
         if problem := regressions.git_problem(path):
             click.echo(f"{crash.id}  {safe(problem)}", err=True)
         if advice := _advice(crash, registry):

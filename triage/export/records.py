@@ -26,6 +26,6 @@ def record(crash: Crash) -> dict[str, Any]:
     """Return all data of one crash, including its trace and its input in base64."""
     return {
         **to_json(crash),
-        "input": base64.b64encode(crash.data).decode("ascii"),
+        "input": base64.b64encode(crash.example.file).decode("ascii"),
         "trace": published(crash.example.failure.text),
     }

@@ -340,7 +340,7 @@ def _artifact(entry: CrashEntry) -> dict[str, Any]:
         "hashes": {"sha-256": example.sha256},
     }
     if example.size_bytes <= MAX_INPUT and not example.has_secret:
-        artifact["contents"] = {"binary": base64.b64encode(example.data).decode("ascii")}
+        artifact["contents"] = {"binary": base64.b64encode(example.file).decode("ascii")}
     return artifact
 
 

@@ -35,7 +35,7 @@ from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kin
 from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.targets.toolkit import front_ends, input_sequences
+from fuzzfarm.targets.toolkit import case_files, front_ends, input_sequences
 from fuzzfarm.targets.toolkit.kinds import CODE
 
 
@@ -79,7 +79,8 @@ def _require_unkept(change: Changes, crash: Crash, failing: FailingCrash) -> Non
     folders = {folder.resolve() for folder in regressions.folders_of(failing.job.selected)}
     for file in (it for it in change.files if it.parent in folders and it.is_file()):
         # A change that brings a failing regression input is an incomplete fix.
-        if file.name in (crash.id, *crash.aliases) or file.read_bytes() in failing.inputs:
+        data = case_files.decisions_in(file.read_bytes())
+        if file.name in (crash.id, *crash.aliases) or data in failing.inputs:
             name = os.path.relpath(file)
             raise PartOfChangeError(f"its regression input {name} is part of the change")
 

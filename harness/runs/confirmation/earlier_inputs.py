@@ -131,8 +131,7 @@ class EarlierInputs:
                 yield Evidence(Owed.UNSELECTED_INPUT, (name,), False, f"{test} is not selected")
                 return
         crash = self._stored(regressions.crash_of(name))
-        needs = replay_evidence.needs_of_kept(job, name, crash)
-        if gap := replay_evidence.gap_in(outcome, job, None, needs):
+        if gap := replay_evidence.gap_in_kept(outcome, job, name, crash):
             self.unreplayed.append((job, name))
             reason = f"{gap.reason}; if that is intended, delete the input"
             yield Evidence(Owed.KEPT_INPUT, (name,), False, reason)

@@ -21,6 +21,7 @@ from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
+from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
@@ -145,7 +146,11 @@ class Findings:
         suspect = Suspect(
             job, fingerprint, failure, data, earlier=before, writes=writes, can_wait=can_wait
         )
-        suspect = dataclasses.replace(suspect, values=recorded_values(recent))
+        if (values := recorded_values(recent)) is not None:
+            suspect = dataclasses.replace(suspect, values=values)
+            if not job.usual_engine.inputs.test_name:  # for a crash that no replay will show
+                failure = dataclasses.replace(failure, call=CaseReport(meaning=values))
+                suspect = dataclasses.replace(suspect, failure=failure)
         if known is not None and not (is_sample or is_example):
             suspect = dataclasses.replace(suspect, is_spare=known.fails_alone)
         self._trials.add(suspect)

@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.events.events import Evidence
-from fuzzfarm.harness.jobs import replay_evidence
+from fuzzfarm.harness.jobs import input_conversion, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
@@ -95,6 +95,8 @@ class StoredCrashes:
         for verdict in (each for each in verdicts if each.failed):
             failed = FailedInput(job, verdict.suspect.data, verdict.failure)
             if verdict.failure is crash.example.failure or failed.shows(self._home, crash):
+                if failed.data == crash.data:
+                    input_conversion.convert_example(self._home, crash, failed.failure)
                 return "it was replayed and failed"
             outcomes[verdict.suspect.data] = ReplayOutcome(verdict.failure)
         if len(outcomes) < len(verdicts):

@@ -9,11 +9,13 @@ import time
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.crashes import pending, stored_meanings, witnesses
+from fuzzfarm.harness.crashes import pending, stored_cases, stored_meanings, witnesses
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.examples import with_witnesses
 from fuzzfarm.harness.crashes.witnesses import Witness
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.meaning import meaning_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.confirmation.known_failures import Known
 from fuzzfarm.harness.runs.confirmation.reproduction import Trials
@@ -96,7 +98,8 @@ class WitnessCollection:
         has_values = (failure.case or failure.call) and failure.kind in ("exception", "oracle")
         # A gate finds dozens of possible bugs, and discards them at its next start.
         if not has_values or (self._trials.is_deterministic and doubts.of(crash.data)):
-            self._add(crash.id, chosen)
+            if not _needs_values(failure):
+                self._add(crash.id, chosen)
             return
         if crash.id in self._established:  # it has witnesses from this code already
             return
@@ -107,13 +110,15 @@ class WitnessCollection:
             self._trials.add(dataclasses.replace(suspect, is_spare=lambda: True))
 
     def judge(self, verdict: Verdict) -> None:
-        """Store a replayed test case with its values, or with only its choices if time ran out."""
+        """Store a replayed input with its values. If time ran out, it is stored only as bytes."""
         suspect = verdict.suspect
         key = (suspect.job.selected.name, suspect.fingerprint)
         known = self._known.get(key)
         if known is None or known.crash is None or (verdict.tries and not verdict.same):
             return
         data = stored_meanings.input_of(suspect.data, verdict.failure if verdict.same else None)
+        if meaning_of(data) is None and _needs_values(suspect.failure):
+            return
         route = self.offers[key].routes[data]
         self._add(known.crash, [witnesses.of(data, key[0], time.time(), route)])
 
@@ -123,6 +128,11 @@ class WitnessCollection:
         # The crash may have been merged meanwhile, and a full disk is reported elsewhere.
         with contextlib.suppress(FarmError, OSError):
             crashes.add(self._home, crash, lambda known: with_witnesses(known, chosen))
+
+
+def _needs_values(failure: Failure) -> bool:
+    """Return whether the bytes of a crash's inputs are only the decisions of a generator."""
+    return failure.case is not None or stored_cases.is_generated(failure)
 
 
 def _chosen(offers: Offers, reports: Sequence[FurtherInput], crash: Crash) -> list[Witness]:

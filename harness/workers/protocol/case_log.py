@@ -48,6 +48,8 @@ class EntryKind(enum.StrEnum):
     SITE = "site"
     RULE_CALL = "rule call"
     UNPACKS = "unpacks"
+    GENERATOR = "generator"
+    CALLS = "calls"
 
 
 Entry = tuple[EntryKind, Any]
@@ -155,6 +157,12 @@ def add(entry: Entry) -> None:
         _file.write(f"{_ENCODER.encode(entry)}\n".encode())
 
 
+def add_calls(folder: pathlib.Path, calls: Sequence[str]) -> None:
+    """Append the calls of a machine's subject to a finished log."""
+    with (folder / NAME).open("ab") as file:
+        file.write(f"{_ENCODER.encode((EntryKind.CALLS, calls))}\n".encode())
+
+
 def clear() -> None:
     """Remove all entries, because another test case begins."""
     if _file is not None:
@@ -199,7 +207,10 @@ def _meaning(found: dict[str, list[Any]], data: bytes) -> Meaning | None:
         tuple(map(step_from, found[EntryKind.STEP])),
         "".join(found[EntryKind.STRATEGIES]),
     )
-    if not steps and not strategies:
+    calls = tuple(call for entry in found[EntryKind.CALLS] for call in entry)
+    if sum(map(len, calls)) > MOST_SOURCE or any(mask(call) != call for call in calls):
+        calls = ()
+    if not (steps or strategies or calls):
         return None  # the failure was outside the test cases
     room = MOST_SOURCE
 
@@ -209,7 +220,10 @@ def _meaning(found: dict[str, list[Any]], data: bytes) -> Meaning | None:
         return room >= 0 and mask(value.source) == value.source
 
     choices = choices_digest(found[EntryKind.TEST][-1], data)
-    return Meaning(() if strategies else steps, choices, strategies).with_sources(is_allowed)
+    generator = "".join(found[EntryKind.GENERATOR][-1:])
+    steps = () if strategies else steps
+    meaning = Meaning(steps, choices, strategies, calls=calls, generator=generator)
+    return meaning.with_sources(is_allowed)
 
 
 def _shown(text: str) -> str:

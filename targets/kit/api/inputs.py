@@ -92,16 +92,58 @@ def _encoding(build: Generator) -> Callable[[Draw], bytes]:
     return lambda draw: str(build(draw)).encode(errors="replace")
 
 
-class Decisions(Inputs):
-    """Exactly the values of a generator. Its decisions are stored, so that any value will do."""
+class Generated(Inputs):
+    """Inputs whose meaning depends on the kit, so that a crash has to store their values."""
+
+    def __init__(self) -> None:
+        self.stored: dict[bytes, Callable[[], list[Operation]]] = {}
+        """The stored values of an input that is replayed, if it would now give others."""
+
+    @abc.abstractmethod
+    def generate(self, data: bytes) -> list[Operation]:
+        """Return the steps that an input gives today, with the values of their arguments."""
+
+    @abc.abstractmethod
+    def require_fit(self, steps: Sequence[Operation]) -> None:
+        """Raise LookupError with the reason unless the kit can play stored steps."""
+
+    @abc.abstractmethod
+    def is_spelled_out(self, data: bytes) -> bool:
+        """Return whether an input gives exactly the values that are written in it."""
+
+    def steps(self, data: bytes) -> list[Operation]:
+        """Return the stored steps of an input, or else those that it gives today."""
+        stored = self.stored.get(data)
+        return stored() if stored else self.generate(data)
+
+
+class Decisions(Generated):
+    """Exactly the values of a generator. A search mutates its decisions, so any value will do."""
 
     def __init__(self, generate: Generator) -> None:
+        super().__init__()
         self._generate = generate
         self.grammar = Grammar(self._build, tokens=_single_bytes, change=self._mutate)
 
     def value(self, data: bytes) -> Any:
         """Return the value that the generator makes from some decisions."""
+        if self.stored:
+            return self.steps(data)[0].arguments[0]
         return self._generate(FromBytes(data))
+
+    def generate(self, data: bytes) -> list[Operation]:
+        """Return one step without a name, which has the value."""
+        return [Operation("", (self._generate(FromBytes(data)),))]
+
+    def require_fit(self, steps: Sequence[Operation]) -> None:
+        """Raise LookupError unless the steps are one value."""
+        if [(name, len(arguments)) for name, arguments in steps] != [("", 1)]:
+            raise LookupError("it takes one value instead of the stored calls")
+
+    def is_spelled_out(self, data: bytes) -> bool:
+        """Return False."""
+        del data
+        return False
 
     def simpler(self, data: bytes) -> Iterator[bytes]:
         """Yield fewer decisions, and smaller ones."""
@@ -176,11 +218,12 @@ class _Generated:
         return [data.hex() for data in itertools.islice(found, MOST_SIMPLER) if word]
 
 
-class Histories(Inputs):
+class Histories(Generated):
     """The creation of an object, and then calls and waits. Each step is a line of text."""
 
     def __init__(self, operations: Mapping[str, Sequence[Sequence[Any] | Generator]]) -> None:
         """Take the values of the parameters of each operation, beginning with `NEW`."""
+        super().__init__()
         self._parameters = {
             name: [_Generated(each) if callable(each) else _Listed(each) for each in parameters]
             for name, parameters in operations.items()
@@ -192,6 +235,27 @@ class Histories(Inputs):
 
     def value(self, data: bytes) -> list[Operation]:
         """Return the steps with the values of their arguments."""
+        return self.steps(data)
+
+    def require_fit(self, steps: Sequence[Operation]) -> None:
+        """Raise LookupError unless the interface has each method with as many parameters."""
+        for name, arguments in steps:
+            if name != WAIT and name not in self._parameters:
+                raise LookupError(f"it has no method `{name}`")
+            if name != WAIT and len(arguments) != len(self._parameters[name]):
+                raise LookupError(f"`{name}` has other parameters")
+        if steps[0].name != NEW:
+            raise LookupError("the stored calls create no object")
+
+    def is_spelled_out(self, data: bytes) -> bool:
+        """Return whether no line of a history is skipped, and none has a generator's decisions."""
+        steps = self._steps(data)
+        used = (each for name, _ in steps for each in self._parameters[name])
+        is_listed = all(isinstance(each, _Listed) for each in used)
+        return is_listed and self._format.encode(steps) == data
+
+    def generate(self, data: bytes) -> list[Operation]:
+        """Return the valid steps of a history, with the values of their arguments."""
         steps = []
         for name, words in self._steps(data):
             pairs = zip(self._parameters[name], words, strict=True)

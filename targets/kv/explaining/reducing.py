@@ -36,10 +36,10 @@ def reduced(
     errors = {story: error}
 
     def replay(candidate: tuple[Loop, ...]) -> tuple[Loop, ...] | None:
-        played, raised = _played(subject, [*unfolded(candidate)])
+        made, raised = played(subject, [*unfolded(candidate)])
         if raised is None or not same_failure.is_same(raised, error):
             return None
-        found = tuple(folded(played))
+        found = tuple(folded(made))
         errors[found] = raised
         return found
 
@@ -54,7 +54,7 @@ def fails_alike(subject: OwnStore, operations: Sequence[Operation], error: BaseE
     if not same_failure.can_repeat(error):
         return False
     forget(subject, operations)
-    _, raised = _played(subject, operations)
+    _, raised = played(subject, operations)
     return same_failure.is_same(raised, error)
 
 
@@ -62,7 +62,7 @@ def _cost(story: Sequence[Loop]) -> int:
     return _OPENING + sum(loop.rounds * len(loop.body) for loop in story)
 
 
-def _played(
+def played(
     subject: OwnStore, operations: Sequence[Operation]
 ) -> tuple[list[Operation], Exception | None]:
     """Return the operations up to the first failure, and its error."""

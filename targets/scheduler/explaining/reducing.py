@@ -46,7 +46,7 @@ def reduced(parts: Parts, story: Story, error: BaseException) -> tuple[Story, Ba
     errors = {story: error}
 
     def replay(candidate: Story) -> Story | None:
-        played, raised = _logged(lambda log: _play(parts, candidate, log))
+        played, raised = _logged(lambda log: play(parts, candidate, log))
         if raised is None or not same_failure.is_same(raised, error):
             return None
         errors[played] = raised
@@ -76,14 +76,14 @@ def reduced_probe(
     return simplest, *failures[simplest]
 
 
-def _logged(play: Callable[[StepLog[Action]], None]) -> tuple[Story, Exception | None]:
+def _logged(run: Callable[[StepLog[Action]], None]) -> tuple[Story, Exception | None]:
     log = StepLog[Action]()
     log.is_kept = True
-    raised = same_failure.error_of(play, log)
+    raised = same_failure.error_of(run, log)
     return tuple(log.operations), raised
 
 
-def _play(parts: Parts, story: Story, log: StepLog[Action]) -> None:
+def play(parts: Parts, story: Story, log: StepLog[Action]) -> None:
     """Make the steps of a story, except for those that are not valid at their turn."""
     if parts.matches is not None:
         matches = Matches(parts, log)

@@ -13,6 +13,8 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+import hypothesis
+
 from fuzzfarm.harness.engines.choices.meaning import sites
 from fuzzfarm.harness.engines.choices.meaning.digests import Digester, lines_of, of_test_files
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
@@ -35,6 +37,7 @@ class MeaningRecorder(contextlib.ExitStack):
         self._heading: list[Entry] = [
             (EntryKind.TEST, getattr(item, "nodeid", "")),
             (EntryKind.PROMISE, promise_of(getattr(item, "function", None))),
+            (EntryKind.GENERATOR, f"hypothesis {hypothesis.__version__}"),
         ]
         self._origins = Origins()
         self._case = RunningCase(self._heading, self._origins, None)
