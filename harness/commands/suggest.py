@@ -30,7 +30,7 @@ _MOST_FAILURES: Final = 4
 _ISOLATED: Final = "--isolated"
 _NO_OFFER: Final = (
     "the settings would let such a run reach your servers: to get its command, remove "
-    "`isolated = false` and `network = true` from [tool.fuzzfarm.sandbox]"
+    "`connect`, `isolated = false` and `network = true` from [tool.fuzzfarm.sandbox]"
 )
 _OTHER_WAYS: Final = {
     "rust": "the targets of cargo-fuzz, for any other function: begin with `cargo fuzz init`",

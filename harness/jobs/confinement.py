@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import advice, attempts, denials, folders, policy
-from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, REACHED, Attempt
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
 from fuzzfarm.harness.workers.protocol import last_input
@@ -44,7 +44,8 @@ class _Command:
             (self.root / name).mkdir()
         self.unread = attempts.Unread(str(self.root))
         self.views: dict[str, PrivateView] = {}
-        self.reported_servers: set[str] = set()
+        self.blocked_servers: dict[str, Denial] = {}
+        """The first local server that was denied to a server under test, by job."""
         self._monitors = False
         self._denied_groups: set[int] = set()
 
@@ -56,14 +57,8 @@ class _Command:
             self._monitors = True
             with contextlib.suppress(OSError):  # children then rely on their Python-level guard
                 closed = permissions.closed_addresses()
-                monitor = Monitor(
-                    str(self.root), self._record_connection, closed, self._record_server
-                )
+                monitor = Monitor(str(self.root), self._record_connection, closed)
                 monitor.views = self.views
-
-    def _record_server(self, pid: int, resource: str) -> None:
-        job, _ = self._worker_of(pid)
-        attempts.record(str(self.root), Attempt(job, REACHED, resource, ""))
 
     def _worker_of(self, pid: int) -> tuple[str, str]:
         """Return the job and the folder of the worker that a process belongs to, if any."""
@@ -75,8 +70,8 @@ class _Command:
         self, client: Client, pid: int, denial: Denial, expects_reply: bool
     ) -> None:
         """Record a connection attempt by native code or a subprocess, which waits meanwhile."""
-        if denial.peer is Peer.ABSENT and denial.resource.startswith(f"{self.root}/"):
-            return  # no server of the user's could be in the job's own folder, where tsx looks
+        if denial.peer is Peer.ABSENT and client.has_servers:
+            return  # a server that has died is the subject's failure, and no excuse for one
         group = os.getpgid(pid)
         is_judged = client.is_isolated or client.is_application
         if group in self._denied_groups and not is_judged:
@@ -85,8 +80,12 @@ class _Command:
         root = str(self.root)
         job, folder = self._worker_of(pid)
         data = last_input.read(pathlib.Path(folder)) if folder else None
+        is_lasting = client.has_servers and denial.peer is Peer.LOCAL
+        if is_lasting:
+            self.blocked_servers.setdefault(job, denial)
         if is_judged and expects_reply:
-            denials.add(pathlib.Path(folder or folders.of_process(root, client.pid)), data, denial)
+            own = pathlib.Path(folder or folders.of_process(root, client.pid))
+            denials.add(own, None if is_lasting else data, denial)
         if denial.peer is not Peer.ABSENT:  # the worker reports that one if a failure follows
             resource = denial.resource
             setting = denial.setting
@@ -208,20 +207,15 @@ def remove_folders(pid: int) -> None:
 
 
 def new_attempts() -> list[Attempt]:
-    """Return the attempts that no earlier call has returned, with each reached server once."""
+    """Return the attempts that no earlier call has returned."""
     if not _command.cache_info().currsize:
         return []
-    found = []
-    reported = _command().reported_servers
-    for attempt in _command().unread.take():
-        if attempt.action == REACHED:
-            server = attempt.resource.rpartition(":")[2]  # localhost has several spellings
-            if server in reported:
-                continue
-            reported.add(server)
-        if attempt.job != RECORDER:
-            found.append(attempt)
-    return found
+    return [attempt for attempt in _command().unread.take() if attempt.job != RECORDER]
+
+
+def blocked_server(job: str) -> Denial | None:
+    """Return the first connection to a local server that was denied to a job's own server."""
+    return _command().blocked_servers.get(job) if _command.cache_info().currsize else None
 
 
 def discard_attempts() -> None:

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.jobs.access import SandboxSettings, access_of, is_named_code
-from fuzzfarm.harness.sandbox import advice, landlock
+from fuzzfarm.harness.jobs import access
+from fuzzfarm.harness.jobs.access import SandboxSettings
+from fuzzfarm.harness.sandbox import addresses, advice, landlock
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
-from fuzzfarm.targets.discovery.own_code import has_isolation
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.discovery.server_subjects import entry_of
 from fuzzfarm.targets.support.errors import FarmError
@@ -97,12 +97,19 @@ def project() -> ProjectPermissions:
     settings = read(SandboxSettings, table, f"{file}: [{TABLE}]")
     if any("\0" in path for path in settings.write):
         raise FarmError(f"{file}: [{TABLE}]: a path in write has a NUL character: remove it")
+    for address in settings.connect:
+        if not addresses.is_address(address):
+            raise FarmError(
+                f"{file}: [{TABLE}]: connect has {address!r}: write HOST:PORT, such as "
+                '"localhost:5432", or the absolute path of a Unix socket'
+            )
     return ProjectPermissions(file.parent, settings)
 
 
 def lifted_isolation() -> bool:
     """Return whether the project's settings let its subjects reach the user's servers."""
-    return project().settings.lifts_isolation
+    settings = project().settings
+    return settings.lifts_isolation or bool(settings.connect)
 
 
 def _builds(server: ServerSettings | None, project: ProjectPermissions) -> list[str]:
@@ -130,7 +137,7 @@ def policy_of(
     if is_unchosen:
         here = ProjectPermissions(here.folder)
     settings = dataclasses.replace(here.settings, tests=here.settings.tests or confines_tests)
-    permissions = access_of(selected, settings, has_consent=has_consent())
+    permissions = access.access_of(selected, settings, has_consent=has_consent())
     writable = [*permissions.write, *_builds(entry_of(selected.subject), here)]
     is_suite = engine_of(selected.check).capabilities.tests_project
     if is_suite and here.settings.tests:
@@ -154,8 +161,10 @@ def policy_of(
         network=permissions.network,
         kernel=mode() != PYTHON_ONLY and IS_LINUX,
         is_isolated=permissions.is_isolated,
-        has_isolating_option=has_isolation(selected.name),
-        reports_servers=is_named_code(selected) and not permissions.is_isolated,
+        has_isolating_option=access.ignores_settings(selected),
+        addresses=addresses.resolved(access.addresses_of(selected, settings)),
+        has_servers=access.has_servers(selected),
+        needs_monitor=permissions.is_isolated and bool(selected.command) and IS_LINUX,
         is_application=selected.subject.is_application,
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there

@@ -13,10 +13,9 @@ from fuzzfarm.harness.jobs import confinement, input_files, permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.sandbox import advice, drivers
-from fuzzfarm.harness.sandbox.attempts import BLOCKED, REACHED, TABLE, Attempt, remedy
+from fuzzfarm.harness.sandbox.attempts import ALLOW_SERVER, BLOCKED, TABLE, Attempt, remedy
 from fuzzfarm.targets.discovery.own_code import (
     has_isolation,
-    named_in,
     replay_form,
     short_form,
 )
@@ -28,13 +27,11 @@ _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]
 
 def event_of(
     attempt: Attempt, folder: pathlib.Path | None = None, options: str = ""
-) -> AttemptBlocked | Noticed:
+) -> AttemptBlocked:
     """Return the event for an attempt, and store its input in `folder` for replay.
 
     `options` is appended to the replay command.
     """
-    if attempt.action == REACHED:
-        return _reached_server(attempt)
     data, replay = attempt.data, ""
     if data is not None and folder is not None:
         path = folder / hashlib.sha256(data).hexdigest()[:12]
@@ -49,16 +46,6 @@ def event_of(
         size_bytes=len(data or b""),
         replay=replay,
         is_application=attempt.is_application,
-    )
-
-
-def _reached_server(attempt: Attempt) -> Noticed:
-    fix = "set `isolated = true` in its entry, or use the option --isolated in runs and replays"
-    if attempt.job and not named_in(attempt.job)[0]:  # only the settings let a subject do this
-        fix = f"remove `isolated = false` and `network = true` from [{TABLE}]"
-    return Noticed(
-        f"warning: the code has connected to {_printable(attempt.resource)}, a server that "
-        f"fuzzfarm did not start, and may change its data; to forbid that, {fix}"
     )
 
 
@@ -81,8 +68,8 @@ def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
         free = "native code and servers" if has_native else "C extensions and subprocesses"
         yield Noticed(
             "warning: without Landlock, only the Python guard is active, "
-            f"so {free} can change your files and reach any server; of compiled drivers, it checks "
-            f"only {', '.join(drivers.PACKAGES)}; {fix}"
+            f"so {free} can change your files, and without seccomp reach any server; of compiled "
+            f"drivers, it checks only {', '.join(drivers.PACKAGES)}; {fix}"
         )
 
 
@@ -137,19 +124,18 @@ def lines(
 
 
 def lines_of(attempt: Attempt) -> Iterator[str]:
-    """Yield the lines for an attempt of a command that has no events."""
-    event = event_of(attempt)
-    if isinstance(event, Noticed):
-        yield event.message
-    else:
-        yield from lines(attempt.job, event)
+    """Return the lines for an attempt of a command that has no events."""
+    return lines(attempt.job, event_of(attempt))
 
 
 def _whole_setting(blocked: AttemptBlocked, others: Sequence[AttemptBlocked]) -> str:
-    """Return a line that can replace the project's `write`, because TOML allows a key only once.
+    """Return a line that can replace the project's own, because TOML allows a key only once.
 
     New files are advised together. Each change of an existing file needs a decision of its own.
     """
+    if blocked.setting.startswith(ALLOW_SERVER):
+        allowed = permissions.project().settings.connect
+        return advice.merged([blocked.setting], allowed, ALLOW_SERVER)
     if not blocked.setting.startswith(advice.WRITE):
         return blocked.setting
     new_files = [other.setting for other in others if other.action == "create" and other.setting]

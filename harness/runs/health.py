@@ -13,7 +13,8 @@ from typing import Final
 
 from fuzzfarm.harness.events.events import JobNotTested
 from fuzzfarm.harness.runs.totals import Totals
-from fuzzfarm.harness.sandbox.attempts import TABLE
+from fuzzfarm.harness.sandbox.attempts import CONNECT, TABLE, remedy
+from fuzzfarm.harness.sandbox.denials import Denial
 from fuzzfarm.targets.support.operation_reports import FIX
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
 
@@ -55,6 +56,8 @@ class HealthFacts:
     untested: Mapping[str, int] = dataclasses.field(default_factory=dict)
     """Executions that gave no verdict, by reason."""
     blocked: int = 0
+    blocked_server: Denial | None = None
+    """The connection that was denied to the server under test, after which no failure counts."""
     idle_tests: tuple[str, ...] = ()
     """Tests that were set up and ran no test case."""
     waited_s: float = 0.0
@@ -126,6 +129,12 @@ def _has_idle_tests(facts: HealthFacts) -> Iterator[JobNotTested]:
         yield JobNotTested("idle", f"{names} ran no test case", "see the reasons above")
 
 
+def _lacked_server(facts: HealthFacts) -> Iterator[JobNotTested]:
+    if denial := facts.blocked_server:
+        cause = f"the sandbox blocked its server's attempt to {CONNECT} {denial.resource}"
+        yield JobNotTested("blocked", cause, remedy(denial.setting))
+
+
 def _was_blocked(facts: HealthFacts) -> Iterator[JobNotTested]:
     if 2 * facts.blocked > facts.executions:
         fix = "follow the advice for its blocked attempts"
@@ -194,6 +203,7 @@ def _failed_unconfirmed(facts: HealthFacts) -> Iterator[JobNotTested]:
 
 
 _RULES: Final[tuple[Callable[[HealthFacts], Iterator[JobNotTested]], ...]] = (
+    _lacked_server,
     _ended_early,
     _did_nothing,
     _called_nothing,

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from fuzzfarm.harness.events.events import Event, JobFinished, JobNotTested, Progress, RunStarted
 from fuzzfarm.harness.events.records import rule_counts
 from fuzzfarm.harness.events.stop_reason import StopReason
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.planning.options import Options
@@ -162,6 +163,7 @@ def not_tested(
             unconfirmed=(0, "") if is_finite else unconfirmed,
             untested=totals.untested,
             blocked=totals.stopped,
+            blocked_server=confinement.blocked_server(job.selected.name),
             lanes=[slots.jobs[lane].totals for lane in lanes],
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
             waited_s=slots.worked_s(index),

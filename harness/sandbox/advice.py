@@ -55,14 +55,14 @@ def _holds_only_data(folder: str, project: str) -> bool:
         return False
 
 
-def merged(settings: Iterable[str], entries: Iterable[str]) -> str:
+def merged(settings: Iterable[str], entries: Iterable[str], key: str = WRITE) -> str:
     """Return one line with existing entries and those of several lines of advice.
 
     >>> merged(['write = ["b"]', 'write = ["c"]', 'write = ["b"]'], ["a"])
     'write = ["a", "b", "c"]'
     """
-    advised = [entry for line in settings for entry in json.loads(line.removeprefix(WRITE))]
-    return WRITE + json.dumps([*dict.fromkeys([*entries, *advised])], ensure_ascii=False)
+    advised = [entry for line in settings for entry in json.loads(line.removeprefix(key))]
+    return key + json.dumps([*dict.fromkeys([*entries, *advised])], ensure_ascii=False)
 
 
 def setting_for(

@@ -21,9 +21,8 @@ BLOCKED: Final = "the sandbox blocked an attempt to"
 UNFINISHED: Final = "the input did not run to completion"
 ALLOW_NETWORK: Final = "network = true"
 ALLOW_LOOPBACK: Final = "isolated = false"
+ALLOW_SERVER: Final = "connect = "
 CONNECT: Final = "connect to"
-REACHED: Final = "reached"
-"""The action of a connection that was not blocked, but that the user has to know about."""
 MAX_PER_JOB: Final = 10
 """The maximum number of attempts recorded per job, because inputs can name any number of
 folders."""
@@ -48,22 +47,24 @@ def remedy(setting: str, *, is_application: bool = False, has_option: bool = Fal
 
     `has_option` is whether the job has the option `--isolated`.
     """
-    if has_option and setting in (ALLOW_LOOPBACK, ALLOW_NETWORK):
-        return (
-            "to risk that server's data, leave out --isolated, or the key `isolated` of the entry"
-        )
     if not setting:
         return "no setting allows only that; let the code work in a temporary folder"
-    if is_application and setting == ALLOW_LOOPBACK:
-        return "point the application at a throwaway `backend`, or pass --yes to risk that data"
-    return f"to allow it, set {setting} under [{TABLE}] in pyproject.toml"
+    is_server = setting.startswith(ALLOW_SERVER)
+    fix = f"set {setting} under [{TABLE}] in pyproject.toml"
+    if has_option and (is_server or setting in (ALLOW_LOOPBACK, ALLOW_NETWORK)):
+        fix = f"leave out --isolated, or the key `isolated` of the entry, and {fix}"
+    if not is_server:
+        return f"to allow it, {fix}"
+    fix = f"if the run may change or delete that server's data, {fix}"
+    return f"point the application at a throwaway `backend`; or, {fix}" if is_application else fix
 
 
 def scope_of_connection(resource: str, setting: str, *, is_application: bool) -> str:
     """Return the scope for `record`. Each local server of an application is named."""
-    if is_application and setting == ALLOW_LOOPBACK:
-        return resource.rpartition(":")[2]  # localhost has several spellings
-    return setting
+    if not setting.startswith(ALLOW_SERVER):
+        return setting
+    # localhost has several spellings
+    return resource.rpartition(":")[2] if is_application else ALLOW_SERVER
 
 
 def record(root: str, attempt: Attempt, scope: str = "") -> None:

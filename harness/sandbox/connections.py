@@ -27,17 +27,15 @@ class Connections:
     def __init__(self, policy: Policy, report: Callable[[str, str, str], str]) -> None:
         self._policy, self._report = policy, report
         self._network = private_networks.identity()
-        self._root = os.getpid()
+        self._reach = isolation.Reach(os.getpid(), policy.root, policy.addresses)
         self.on_denial: Callable[[Denial], None] = lambda _: None
-        self.on_foreign_server: Callable[[str], None] = lambda _: None
-        self._reports_servers = policy.reports_servers
 
     def check_socket(self, sender: socket.socket, address: Any) -> None:
         """Check the address that a socket connects or sends to."""
         is_stream = sender.type == socket.SOCK_STREAM
         if address and sender.family == socket.AF_UNIX:
             path = os.fsdecode(address)
-            self._check_local(path, path, is_stream=is_stream)
+            self._check_local(path, addresses.real_path(path), is_stream=is_stream)
         elif address and sender.family in (socket.AF_INET, socket.AF_INET6):
             host = _text(address[0])
             if not addresses.is_private_peer(host, sender.fileno(), self._network):
@@ -55,6 +53,8 @@ class Connections:
     def check_look_up(self, name: Any, *arguments: Any) -> None:
         """Check the look-up of a host name, which would send the name to a name server."""
         host = _text(name or "")
+        if any(it.startswith(f"{host.lower()}:") for it in self._policy.addresses):
+            return
         if addresses.packed_address(host) is None and not addresses.is_local_name(host):
             resource = addresses.shown(host, arguments[0]) if arguments and arguments[0] else host
             raise socket.gaierror(socket.EAI_FAIL, self._deny(resource, Peer.REMOTE))
@@ -62,34 +62,25 @@ class Connections:
     def _check_host(self, host: str, port: int, *, is_stream: bool) -> None:
         resource = addresses.shown(host, port)
         if addresses.leads_to_loopback(host):
-            self._check_local(port, resource, is_stream=is_stream)
-        elif not self._policy.network:
+            alias = addresses.alias_of(addresses.packed_address(host))
+            self._check_local(port, resource, alias, is_stream=is_stream)
+        elif not self._policy.network and addresses.key_of(host, port) not in self._reach.addresses:
             message = self._deny(resource, Peer.REMOTE, is_stream=is_stream)
             raise PermissionError(errno.EACCES, message)
-        elif self._reports_servers:
-            self._report_server(resource)
 
-    def _report_server(self, resource: str) -> None:
-        self._reports_servers = False  # looking for a server's process takes milliseconds
-        self.on_foreign_server(resource)
-
-    def _check_local(self, address: int | str, resource: str, *, is_stream: bool) -> None:
-        if not self._policy.is_isolated:
-            if self._reports_servers and isolation.is_foreign_server(self._root, address):
-                self._report_server(resource)
-            return
-        if self._policy.is_application and is_stream:
-            peer = isolation.foreign_peer(self._root, address)
-        else:
-            peer = None if isolation.may_reach(self._root, address) else Peer.LOCAL
+    def _check_local(
+        self, address: int | str, resource: str, alias: str = "", *, is_stream: bool
+    ) -> None:
+        policy = self._policy
+        peer = isolation.foreign_peer(self._reach, address, alias) if policy.is_isolated else None
         if peer is None:
             return
-        if peer is Peer.ABSENT:
-            # The application may be waiting for a server that it has just started. The call is
+        if peer is Peer.ABSENT and (policy.has_servers or (policy.is_application and is_stream)):
+            # The code may be waiting for a server that it has just started. The call is
             # not let through, because a firewall rule can forward the port to a container.
             self._note(resource, peer)
             raise ConnectionRefusedError(errno.ECONNREFUSED, os.strerror(errno.ECONNREFUSED))
-        raise PermissionError(errno.EACCES, self._deny(resource, peer, is_stream=is_stream))
+        raise PermissionError(errno.EACCES, self._deny(resource, Peer.LOCAL, is_stream=is_stream))
 
     def _deny(self, resource: str, peer: Peer, *, is_stream: bool = True) -> str:
         """Report a blocked attempt, and return the error's message."""

@@ -17,7 +17,8 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.sandbox.attempts import ALLOW_LOOPBACK, ALLOW_NETWORK
+from fuzzfarm.harness.sandbox import addresses
+from fuzzfarm.harness.sandbox.attempts import ALLOW_LOOPBACK, ALLOW_NETWORK, ALLOW_SERVER
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_DENIALS: Final = 16
@@ -51,7 +52,11 @@ class Denial(NamedTuple):
     @property
     def setting(self) -> str:
         """The setting that would allow the connection."""
-        return ALLOW_LOOPBACK if self.peer in (Peer.LOCAL, Peer.ABSENT) else ALLOW_NETWORK
+        if self.peer not in (Peer.LOCAL, Peer.ABSENT):
+            return ALLOW_NETWORK
+        if not addresses.is_address(self.resource):
+            return ALLOW_LOOPBACK
+        return ALLOW_SERVER + json.dumps([self.resource])
 
     def may_cause(self, error: BaseException) -> bool:
         """Return whether an error of the same execution can be a result of this denial."""

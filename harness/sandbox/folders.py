@@ -19,12 +19,12 @@ from typing import Final
 
 from fuzzfarm.harness.sandbox.policy import SHARED, Policy, is_within
 from fuzzfarm.targets.support.removal import remove_tree
+from fuzzfarm.targets.toolkit.world.process import SHARED_VARIABLE
 
 MAX_LINKS: Final = 20_000
 """The maximum number of entries in a project folder that is mirrored."""
 MAX_LINKS_OUTSIDE: Final = 256
 """The maximum number of entries in a mirrored folder above the project, such as a crowded /tmp."""
-SHARED_VARIABLE: Final = "FUZZ_SHARED_TMP"
 
 
 def of_process(root: str, pid: int) -> pathlib.Path:

@@ -88,8 +88,6 @@ class Guard:
             checks |= dict.fromkeys(
                 ("socket.getaddrinfo", "socket.gethostbyname"), self.connections.check_look_up
             )
-        elif self._policy.reports_servers:
-            checks |= dict.fromkeys(_SENDING, self.connections.check_socket)
         if self._policy.is_isolated:
             checks |= dict.fromkeys(("os.kill", "os.killpg"), self._signal)
 

@@ -39,11 +39,15 @@ class Policy:
     kernel: bool = True
     """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
     is_isolated: bool = False
-    """Whether only the servers and processes that the job has started may be reached."""
+    """Whether the job may reach only `addresses`, and the servers and processes that it starts."""
     has_isolating_option: bool = False
     """Whether that comes from `--isolated`, which no setting of the sandbox overrides."""
-    reports_servers: bool = False
-    """Whether to report the first connection to a server that the job has not started."""
+    addresses: tuple[str, ...] = ()
+    """The user's servers that may be reached, in the form of `addresses.resolved`."""
+    has_servers: bool = False
+    """Whether the checks are clients of servers, to which a refused connection is routine."""
+    needs_monitor: bool = False
+    """Whether the code is a program of the user's, which the Python-level guard cannot isolate."""
     is_application: bool = False
     """Whether the code is a web application, which may turn a blocked call into any failure."""
     has_closed_addresses: bool = False

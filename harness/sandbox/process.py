@@ -27,11 +27,14 @@ from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, Policy, Rules
 from fuzzfarm.harness.sandbox.redirection import Redirection, unredirected
 from fuzzfarm.targets.support import connects
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.blocked_calls import Observer
 
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
 """Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in
 `shm`, simulated networks use `net/tun`, and the last three are GPUs."""
+_MONITORED: Final = "FUZZ_MONITORED"
+"""The variable that shows a child which confines itself again that it has inherited a filter."""
 _STARTING: Final = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn", "os.spawn")
 
 
@@ -58,11 +61,15 @@ class Sandbox(Observer):
         everywhere = "/" in policy.write
         rules = Rules(["/"]) if everywhere else self._restrict_files(own)
         is_monitored = False
-        if policy.is_monitored and landlock.abi() >= landlock.MINIMUM_ABI:
-            view = (policy.rehearsal, rules) if policy.rehearsal else None
+        # A view replaces the guard's checks of files, so it relies on Landlock.
+        is_rehearsed = bool(policy.rehearsal) and landlock.abi() >= landlock.MINIMUM_ABI
+        if policy.is_monitored:
+            view = (policy.rehearsal, rules) if is_rehearsed else None
             is_monitored = seccomp.install(policy, view)
             connects.defer_signals()
-        has_view = is_monitored and bool(policy.rehearsal)
+        if is_monitored:
+            os.environ[_MONITORED] = "1"
+        has_view = is_monitored and is_rehearsed
         self._folders.enter()
         folder = str(self._folders.copies_of(os.getpid()))
         self.copies = Copies(policy, rules, folder, self._folders.mirrored)
@@ -74,9 +81,19 @@ class Sandbox(Observer):
             self._guard.is_private = lambda path: bool(unredirected(self.copies.for_reading, path))
             self._guard.install(has_view=has_view)
             self._guard.connections.on_denial = self._add_denial
-            self._guard.connections.on_foreign_server = self._record_server
             if not is_monitored and not policy.network:
                 drivers.install(self._guard.connections.check_driver)
+
+    def require_isolation(self) -> None:
+        """Raise MissingError if nothing would keep the user's program from the user's servers."""
+        if self.policy.needs_monitor and _MONITORED not in os.environ:
+            fix = "use Linux 5.19 or later, and allow seccomp notifications in containers"
+            raise MissingError(
+                "the sandbox cannot keep this program from the servers on this machine: "
+                f"{fix if self.policy.kernel else 'unset FUZZ_SANDBOX'}; or, "
+                "if the run may change or delete their data, "
+                f"set {attempts.ALLOW_LOOPBACK} under [{attempts.TABLE}] in pyproject.toml"
+            )
 
     def begin_worker(self) -> None:
         """Give this process, usually a fork, its own folders and private copies."""
@@ -116,8 +133,11 @@ class Sandbox(Observer):
         return is_explained or denials.is_connection_error(error)
 
     def blocked_at_start(self) -> str | None:
-        """Return a line about a server that the application was denied at its start, or None."""
-        if not self.policy.is_application:
+        """Return a line about a server that the application was denied at its start, or None.
+
+        For a server under test, any earlier denial counts, because it may not try again.
+        """
+        if not (self.policy.is_application or self.policy.has_servers):
             return None
         folders = filter(None, (self.base, self.folder))
         return self._first_local(it for folder in folders for it in denials.read(folder, None))
@@ -142,10 +162,6 @@ class Sandbox(Observer):
 
     def _add_denial(self, denial: Denial) -> None:
         denials.add(self.folder or self.base, self.current_input(), denial)
-
-    def _record_server(self, resource: str) -> None:
-        attempt = attempts.Attempt(self.job, attempts.REACHED, resource, "")
-        attempts.record(self.policy.root, attempt)
 
     def _denials(self) -> list[Denial]:
         folder = self.folder or self.base

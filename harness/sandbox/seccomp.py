@@ -24,6 +24,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.sandbox import addresses, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox.addresses import DNS_PORT, LOOPBACK
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.targets.support import private_networks
@@ -44,7 +45,6 @@ _MACHINE: Final = {
     "x86_64": _Machine(0xC000_003E, 317, 42, 44),
     "aarch64": _Machine(0xC000_00B7, 277, 203, 206),
 }.get(os.uname().machine)
-LOOPBACK: Final = "loopback"
 _SOCKET: Final = "monitor"
 _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
 _ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
@@ -65,8 +65,7 @@ _CONTINUE: Final = 1
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 _DYING: Final = (errno.ESRCH, errno.ENOENT, errno.EBADF)
 """The errors from inspecting the socket of a process that is being killed."""
-
-DNS_PORT: Final = 53
+_RESOLVER: Final = "/run/systemd/resolve/"
 
 
 class Client(NamedTuple):
@@ -76,13 +75,12 @@ class Client(NamedTuple):
     has_network: bool
     is_isolated: bool
     is_application: bool
-    reports_servers: bool = False
+    has_servers: bool = False
+    addresses: Sequence[str] = ()
 
 
 Blocked = Callable[[Client, int, Denial, bool], None]
 """A function of a client, its suspended process, the denial, and whether a reply was expected."""
-Reached = Callable[[int, str], None]
-"""A function of a suspended process, and the address of another's server that it may connect to."""
 
 
 def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
@@ -103,7 +101,8 @@ def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
             policy.network,
             policy.is_isolated,
             policy.is_application,
-            policy.reports_servers,
+            policy.has_servers,
+            policy.addresses,
         )
         socket.send_fds(monitor, [json.dumps([client, *details]).encode()], [listener])
         os.close(listener)
@@ -157,7 +156,6 @@ class Monitor:
         root: str,
         blocked: Blocked,
         closed: Collection[tuple[str, int]] = (),
-        reached: Reached = lambda _pid, _resource: None,
     ) -> None:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
@@ -166,7 +164,7 @@ class Monitor:
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.PrivateView | None] = {}
         self._blocked = blocked
-        self._reached = reached
+        self._root = root
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
             with _socket_path(root) as path:
@@ -220,13 +218,6 @@ class Monitor:
         error = errno.EACCES
         try:
             error = self._judge(listener, pid, arguments[0], raw)
-            # `getaddrinfo` connects UDP sockets only to sort its results.
-            if (
-                not error
-                and self._client_of[listener].reports_servers
-                and (not is_connect or _is_stream(pid, arguments[0]))
-            ):
-                self._report_server(listener, pid, raw)
         finally:
             _respond(listener, number, -error if error else None)
 
@@ -235,10 +226,12 @@ class Monitor:
         client, address = self._client_of[listener], _address(raw)
         if address in self._closed and _shares_network(pid):
             return errno.ECONNREFUSED  # as if nothing listened there
+        if address is not None and _is_named(client, *address):
+            return 0
         if address is None or address[0] == LOOPBACK:
             local = _unix_path(raw) if address is None else address[1]
             if client.is_isolated and local is not None:
-                return self._judge_local(client, pid, descriptor, local)
+                return self._judge_local(client, pid, descriptor, local, _packed(raw))
             return 0
         if client.has_network or (is_private := self._stays_private(pid, descriptor, address[0])):
             return 0
@@ -251,22 +244,21 @@ class Monitor:
             self._blocked(client, pid, denial, is_look_up or _is_stream(pid, descriptor))
         return errno.EACCES
 
-    def _report_server(self, listener: int, pid: int, raw: bytes) -> None:
-        """Report a client's first call to a server on this machine that it has not started."""
-        client = self._client_of[listener]
-        host, local = _address(raw) or (LOOPBACK, _unix_path(raw))
-        if host != LOOPBACK or local is None or local == DNS_PORT:
-            return
-        if isolation.is_foreign_server(client.pid, local):
-            self._client_of[listener] = client._replace(reports_servers=False)
-            self._reached(pid, _resource(local))
+    def _judge_local(
+        self, client: Client, pid: int, descriptor: int, local: int | str, packed: bytes | None
+    ) -> int:
+        def is_private() -> bool:
+            return packed is not None and self._stays_private(pid, descriptor, "::1") is not False
 
-    def _judge_local(self, client: Client, pid: int, descriptor: int, local: int | str) -> int:
-        peer = isolation.foreign_peer(client.pid, local)
+        if isinstance(local, str) and not local.startswith(("/", "\0")):
+            local = os.path.realpath(f"/proc/{pid}/cwd/{local}")
+        reach = isolation.Reach(client.pid, self._root, client.addresses)
+        alias = addresses.alias_of(packed)
+        peer = isolation.foreign_peer(reach, local, alias, is_private)
         if peer is None:
             return 0
-        resource = _resource(local)
-        if local == DNS_PORT:
+        resource = local if isinstance(local, str) else addresses.shown(alias or "localhost", local)
+        if local == DNS_PORT or resource.startswith(_RESOLVER):
             self._blocked(client, pid, Denial(resource, Peer.NAME_SERVER), True)
         elif _is_stream(pid, descriptor):  # `getaddrinfo` connects UDP sockets to sort its results
             self._blocked(client, pid, Denial(resource, peer), True)
@@ -281,7 +273,7 @@ class Monitor:
         try:
             copy = _copy_of(thread, descriptor)
         except OSError as error:
-            is_node = host.removeprefix("::ffff:").startswith(f"{private_networks.NETWORK}.")
+            is_node = host == "::1" or host.startswith(f"{private_networks.NETWORK}.")
             return None if is_node and error.errno in _DYING else False
         try:
             return addresses.is_private_peer(host, copy, self._network)
@@ -289,8 +281,10 @@ class Monitor:
             os.close(copy)
 
 
-def _resource(local: int | str) -> str:
-    return local if isinstance(local, str) else addresses.shown("localhost", local)
+def _is_named(client: Client, host: str, port: int) -> bool:
+    """Return whether the policy names an address, or a host whose look-up needs it."""
+    is_look_up = port == DNS_PORT and str(DNS_PORT) in client.addresses
+    return is_look_up or f"{host}:{port}" in client.addresses
 
 
 def _copy_of(thread: int, descriptor: int) -> int:
@@ -328,13 +322,6 @@ def _respond(listener: int, number: int, result: int | rehearsal.Opened | None) 
     fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, *fields))
 
 
-def host_of(packed: bytes) -> str:
-    """Return the one spelling of a packed IPv4 or IPv6 address that the monitor compares."""
-    if addresses.is_loopback(packed):
-        return LOOPBACK
-    return socket.inet_ntop(socket.AF_INET if len(packed) == 4 else socket.AF_INET6, packed)
-
-
 def _shares_network(pid: int) -> bool:
     """Return whether a process is in this network namespace, or may be."""
     try:
@@ -364,12 +351,15 @@ def _memory(pid: int, pointer: int, size: int) -> bytes:
 
 def _address(raw: bytes) -> tuple[str, int] | None:
     """Return the host and the port of a socket address, or None unless it is of the internet."""
+    packed = _packed(raw)
+    return None if packed is None else (addresses.host_of(packed), int.from_bytes(raw[2:4]))
+
+
+def _packed(raw: bytes) -> bytes | None:
+    """Return the packed host in a socket address, or None unless it is of the internet."""
     raw = raw.ljust(24, b"\0")
     (family,) = struct.unpack_from("=H", raw)
-    packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
-    if packed is None:
-        return None
-    return host_of(packed), int.from_bytes(raw[2:4])
+    return {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
 
 
 @contextlib.contextmanager

@@ -5,11 +5,14 @@ import re
 
 from fuzzfarm.harness.jobs import access
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.toolkit.permissions import SERVERS, Exemption, Permissions
+from fuzzfarm.targets.toolkit.permissions import Exemption, Permissions
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/sandbox.md"
 HEADER = "| code under test | may reach | may also write | reason |\n|---|---|---|---|\n"
-DEFAULT = "packages, recorded tests, applications in process, and **all code not listed below**"
+DEFAULT = (
+    "functions, classes, packages, subjects, applications, servers, clusters, and "
+    "**all code not listed below**"
+)
 
 
 def declarations():
@@ -22,7 +25,7 @@ def declarations():
 
 def reach(permissions):
     if permissions.is_isolated:
-        return "servers that it started"
+        return "its own servers"
     return "any machine" if permissions.network else "this machine"
 
 
@@ -39,14 +42,6 @@ def row(code, permissions, reason):
     return f"| {code} | {reach(permissions)} | {writes(permissions)} | {reason} |\n"
 
 
-def code_of(rule):
-    if rule is not SERVERS:
-        return rule.code
-    targets = discover().found.items()
-    names = sorted(f"`{name}`" for name, found in targets if found.target.permissions is rule)
-    return f"{rule.code}: {', '.join(names)}"
-
-
 def page():
     """Return the page as it should be."""
     general = [value for value in vars(access).values() if isinstance(value, Exemption)]
@@ -57,7 +52,7 @@ def page():
     rows = [
         row(DEFAULT, access.ISOLATED, "This is the default."),
         row("your targets with `Permissions()`", Permissions(), "They can declare more."),
-        *(row(code_of(rule), rule, rule.reason) for rule in exemptions),
+        *(row(rule.code, rule, rule.reason) for rule in exemptions),
     ]
     text = PAGE.read_text(encoding="utf-8")
     return re.sub(r"(?m)(^\|.*\n)+", HEADER + "".join(rows), text, count=1)

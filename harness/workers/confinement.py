@@ -17,7 +17,9 @@ from fuzzfarm.harness.sandbox import attempts, policy
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import Refused
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.processes import threads
 from fuzzfarm.targets.toolkit import blocked_calls
 
@@ -59,6 +61,12 @@ def begin_executing(spec: Spec, folder: pathlib.Path) -> None:
     if _sandbox is not None:
         _sandbox.begin_worker()
         _announce(_sandbox, spec, folder)
+
+
+def require_isolation() -> None:
+    """Raise MissingError if the code under test must be isolated, and cannot be."""
+    if _sandbox is not None:
+        _sandbox.require_isolation()
 
 
 def run_driver(function: Callable[[], int]) -> int:
@@ -136,6 +144,13 @@ def blocked_server() -> str | None:
     A pass is then no evidence of a fix, because the bug may need the server's data.
     """
     return None if _sandbox is None else _sandbox.blocked_server()
+
+
+def refusal(error: FarmError, hint: str = "") -> Refused:
+    """Return the message for a check that cannot continue, and name a server that it lacked."""
+    if attempts.BLOCKED not in str(error) and (blocked := blocked_server()):
+        return Refused(f"{error}, perhaps because {blocked}", MissingError.exit_code)
+    return Refused(f"{error}{hint}", error.exit_code)
 
 
 def explained(error: Exception) -> str:

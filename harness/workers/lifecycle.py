@@ -128,7 +128,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         engine.fuzz()
     except FarmError as error:
         hint = f"; fix {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
-        channel.send(Refused(f"{error}{hint}", error.exit_code))
+        channel.send(confinement.refusal(error, hint))
     except REQUESTED_EXITS:
         raise
     except BaseException:  # our own bug must not look like a crash of the subject
@@ -146,7 +146,7 @@ def refuse(error: BaseException, channel: Channel) -> None:
     exit.
     """
     if isinstance(error, FarmError):
-        channel.send(Refused(str(error), error.exit_code))
+        channel.send(confinement.refusal(error))
         os._exit(0)
 
 

@@ -158,13 +158,14 @@ def load_job(
     Raise FarmError if the check or the adapter cannot be loaded, and MissingError if a package is
     not installed.
     """
+    confinement.require_isolation()
     old_names.serve()
     forks.install()
     resource.deterministic = spec.deterministic
     limits.configure(spec.memory_limit)
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
-    store = code_cache.folder()
-    if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
+    # A suite uses the directory that pytest reads.
+    if spec.package != PYTEST and (store := code_cache.folder()) is not None:
         os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / user_cache.HYPOTHESIS))
 
     # The import path, the injected bug and the import hook must precede the subject's import.

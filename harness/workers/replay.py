@@ -247,7 +247,7 @@ def _refusal(
     `undecided` has the counts of `remarks.untested` before the execution.
     """
     if isinstance(error, FarmError):  # the check cannot accept this input
-        return Refused(str(error), error.exit_code)
+        return confinement.refusal(error)
     if error is None:
         for reason, count in remarks.untested_counts().items():
             if count > undecided.get(reason, 0):  # a stored crash must not count as fixed

@@ -18,7 +18,6 @@ from fuzzfarm.targets.toolkit.kinds import (
     Target,
     code_subject,
 )
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.functions"
 PARTS: Final = (
@@ -122,7 +121,6 @@ CHECKS: Final[dict[str, Check]] = {
 }
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.embedded:Embedded",

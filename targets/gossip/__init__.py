@@ -6,7 +6,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Machine, Subject, Suite, Target, code_subject
-from fuzzfarm.targets.toolkit.permissions import SERVERS, Exemption
+from fuzzfarm.targets.toolkit.permissions import Exemption
 
 ME: Final = "fuzzfarm.targets.gossip"
 
@@ -24,12 +24,11 @@ MEMBERS: Final = {
 }
 OWN_NETWORK = Exemption(
     code="the suites of `gossip`",
-    reason="Their hosts have addresses in network namespaces.",
+    reason="They run only built-in nodes, whose timing a check of each datagram would change.",
     network=True,
 )
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects.reference:reference",

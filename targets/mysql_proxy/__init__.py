@@ -16,7 +16,6 @@ from fuzzfarm.targets.toolkit.kinds import (
     Suite,
     Target,
 )
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.mysql_proxy"
 OWN: Final = ("reference",)
@@ -45,7 +44,6 @@ ENDINGS: Final = {
 }
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",

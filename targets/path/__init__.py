@@ -7,7 +7,6 @@ from typing import Final
 
 from fuzzfarm.targets.path.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, kit_subject
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
 PATHS: Final = Inputs("paths", grammar="fuzzfarm.targets.path.inputs.grammar:PATHS")
@@ -83,7 +82,6 @@ def _with_resolvers(name: str, check: Fuzz) -> Fuzz:
 
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.path.subjects.reference:server",

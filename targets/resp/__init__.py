@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from fuzzfarm.targets.resp.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Subject, Target, code_subject
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
@@ -25,7 +24,6 @@ PARSERS = (
 # the modules in `instrument`, calls the adapter once, and then calls `check(data, subject)` for
 # each input. Functions are named by strings, so that listing the target imports no parser.
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.resp.subjects.reference:reference",

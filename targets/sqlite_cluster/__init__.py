@@ -6,7 +6,6 @@ from typing import Final
 
 from fuzzfarm.targets.sqlite_cluster.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import Machine, Subject, Suite, Target
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.sqlite_cluster"
 THRESHOLDS: Final = {
@@ -18,7 +17,6 @@ THRESHOLDS: Final = {
 }
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",

@@ -18,8 +18,9 @@ from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes.waits import polls
 from fuzzfarm.targets.toolkit.servers import postgresql
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
-from fuzzfarm.targets.toolkit.servers.prerequisites import SHARED_VARIABLE, Prerequisites
+from fuzzfarm.targets.toolkit.servers.prerequisites import Prerequisites
 from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings
+from fuzzfarm.targets.toolkit.world.process import SHARED_VARIABLE
 
 IS_REQUIRED = os.environ.get(requirements.EVERYTHING) == "all"
 needs_postgresql = pytest.mark.skipif(

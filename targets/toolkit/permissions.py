@@ -30,7 +30,7 @@ class Permissions:
     system_folders: bool = False
     """Whether the check may write to the system's temporary folders and the user's cache folder."""
     is_isolated: bool = False
-    """Whether the check may reach only the servers and processes that it has started itself."""
+    """Whether the check may reach only its own processes, and the servers that settings name."""
 
     def __post_init__(self) -> None:
         """Raise TypeError if `write` is a string, whose characters would each count as a path."""
@@ -52,8 +52,4 @@ HARNESS: Final = Exemption(
     code="atheris harnesses and libFuzzer binaries",
     reason="You wrote them for fuzzing, and they run unchanged.",
     system_folders=True,
-)
-SERVERS: Final = Exemption(
-    code="the targets with servers, except on your `code`",
-    reason="Workers share servers, and your entry may name others.",
 )

@@ -22,6 +22,7 @@ from fuzzfarm.harness.workers.analysis.exported_tests import (
     RunStyle,
 )
 from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.frontends.pyfunction import WHOLE
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.triage.export import isolated, original_files
@@ -155,7 +156,7 @@ def _run(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
         _style(case),
         limit_s,
         case.check.memory_mib + _IMPORTS_MIB,
-        has_generated_calls=case.call is not None,
+        is_of_package=case.call is not None and job.selected.check_name == WHOLE,
         original=str(original_files.path_of(case.examples[0])) if case.is_of_suite else "",
     )
     task = [exported_tests.__name__, json.dumps(options)]

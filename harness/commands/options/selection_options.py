@@ -32,7 +32,7 @@ SAME_AS = (
 FORMAT = "Generate the input of a function or harness with a built-in grammar, such as sql."
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
 NO_DETECT = "Ignore this kind of injection: shell, eval, pickle, path or all. Can be repeated."
-ISOLATED = "Let a function, package or harness reach only the servers that it starts itself."
+ISOLATED = "Isolate a harness too, and isolate a function or package whatever the settings allow."
 _FIELDS: Final = (
     "libfuzzer",
     "arguments",

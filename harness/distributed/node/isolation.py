@@ -79,17 +79,15 @@ def warnings() -> Iterator[str]:
 
 def _spellings(address: str) -> Iterator[tuple[str, int]]:
     """Yield the numeric addresses under which this machine reaches a dask address."""
-    from fuzzfarm.harness.sandbox import seccomp  # as above
+    from fuzzfarm.harness.sandbox import addresses  # as above
 
     with contextlib.suppress(OSError, ValueError):  # such as `inproc://`, which has no port
         url = urllib.parse.urlsplit(address)
         if not (port := url.port):
             return
         for family, *_, (host, *_) in socket.getaddrinfo(url.hostname, port):
-            yield seccomp.host_of(socket.inet_pton(family, str(host))), port
-            if family == socket.AF_INET:
-                yield seccomp.host_of(socket.inet_pton(socket.AF_INET6, f"::ffff:{host}")), port
+            yield addresses.host_of(socket.inet_pton(family, str(host))), port
             # Only an address of this machine can be bound. Its server may listen on loopback too.
             with contextlib.suppress(OSError), socket.socket(family, socket.SOCK_DGRAM) as probe:
                 probe.bind((host, 0))
-                yield seccomp.LOOPBACK, port
+                yield addresses.LOOPBACK, port

@@ -27,7 +27,7 @@ from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Search, Sub
 from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
 from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler, Strategy
 from fuzzfarm.harness.engines.byte_mutation.strategies import strategies_of
-from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers import confinement, lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog
 from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
@@ -47,7 +47,6 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Coverage,
     InternalError,
     Progress,
-    Refused,
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.timing.activities import Activity, stopwatch
@@ -143,7 +142,7 @@ class AtherisWorker:
             self._executor.execute(self._search.latest)
         except FarmError as error:
             hint = f"; fix {self._loaded.inputs.mutate}" if self._loaded.inputs.mutate else ""
-            self._channel.send(Refused(f"{error}{hint}", error.exit_code))
+            self._channel.send(confinement.refusal(error, hint))
             os._exit(0)
         except lifecycle.REQUESTED_EXITS:
             raise

@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.harness.engines.schedules.pool import ScheduleResult, TrialPool
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers import confinement, lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.channel import Channel
@@ -221,6 +221,8 @@ class ScheduleWorker:
         if result.bug:
             self._channel.send(InternalError(result.bug))
             os._exit(lifecycle.INTERNAL_ERROR)
+        if blocked := confinement.blocked_server():  # its failures would be the sandbox's
+            raise MissingError(f"a trial cannot be judged, because {blocked}")
         self._refusals = self._refusals + 1 if result.refusal else 0
         if result.refusal:
             has_worked = self._counts.schedules > self._counts.untested.total()

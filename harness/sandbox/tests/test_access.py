@@ -1,6 +1,7 @@
 """The policy, the judgement of denials, the advice, and the wrappers of compiled drivers."""
 
 import json
+import socket
 import subprocess
 import sys
 import uuid
@@ -8,20 +9,31 @@ import uuid
 import pytest
 
 from fuzzfarm.harness.events.events import AttemptBlocked
-from fuzzfarm.harness.jobs.access import SandboxSettings, access_of
+from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.jobs.access import SandboxSettings, access_of, addresses_of
 from fuzzfarm.harness.output import blocked
-from fuzzfarm.harness.sandbox import advice, denials, drivers
+from fuzzfarm.harness.sandbox import addresses, advice, denials, drivers, isolation
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.tests import sandbox_page
 from fuzzfarm.targets.discovery import own_code
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.permissions import Exemption
 
-OWN, LOCAL, ANY = "servers that it started", "this machine", "any machine"
+OWN, LOCAL, ANY = "its own servers", "this machine", "any machine"
 APPLICATION = "path:total@wsgi://web:app"
 ENTRY = '[tool.fuzzfarm.servers.web]\napp = "web:app"\n'
+SERVER = '[tool.fuzzfarm.servers.mine]\ntarget = "kv"\ncommand = ["proxy", "{port}", "6379"]\n'
+PROXY = """
+[tool.fuzzfarm.servers.mine]
+target = "mysql_proxy"
+address = "127.0.0.1:1"
+primary = "localhost:2"
+replicas = ["192.0.2.1:3"]
+scenarios.statistics.metrics = "http://127.0.0.1:4/metrics"
+"""
 
 
 @pytest.mark.parametrize(
@@ -31,17 +43,18 @@ ENTRY = '[tool.fuzzfarm.servers.web]\napp = "web:app"\n'
         ("shlex", "", {}, True, OWN),
         ("shlex", "", {"isolated": False}, False, LOCAL),
         ("shlex", "", {"network": True, "isolated": True}, False, ANY),
-        ("shlex:split", "", {}, False, LOCAL),
-        ("shlex:split", "", {"isolated": True}, False, OWN),
-        ("path:total@tcp://127.0.0.1:1", "", {"isolated": True}, False, ANY),
+        ("shlex:split", "", {}, True, OWN),
+        ("shlex:split", "", {"isolated": False}, False, LOCAL),
+        ("collections:OrderedDict", "", {}, True, OWN),
+        ("kv:machine@reference", "", {}, True, OWN),
+        ("kv:machine@mine", SERVER, {}, True, OWN),
+        ("kv:machine@mine", SERVER, {"isolated": False}, False, LOCAL),
+        ("kv:machine@mine", f"{SERVER}isolated = true", {"network": True}, False, OWN),
+        ("path:total@tcp://127.0.0.1:1", "", {}, True, OWN),
         (APPLICATION, "", {}, False, OWN),
         (APPLICATION, "", {}, True, LOCAL),
         (APPLICATION, "", {"isolated": False}, False, LOCAL),
-        (APPLICATION, ENTRY, {}, False, LOCAL),
-        (APPLICATION, ENTRY.replace("web:app", "other:app"), {}, False, OWN),
-        (APPLICATION, f'{ENTRY}setup = ["migrate"]', {}, False, OWN),
-        (APPLICATION, f"{ENTRY}isolated = true", {}, False, OWN),
-        (APPLICATION, f'{ENTRY}backend = ["store", "{{backend_port}}"]', {}, False, OWN),
+        (APPLICATION, ENTRY, {}, False, OWN),
     ],
 )
 def test_the_reach_of_a_job(
@@ -52,6 +65,48 @@ def test_the_reach_of_a_job(
     selected = select(own_code.selections_of(selection), discover())[0]
     access = access_of(selected, SandboxSettings(**settings), has_consent=has_consent)
     assert sandbox_page.reach(access) == reach
+
+
+@pytest.mark.parametrize(
+    ("selection", "entry", "connect", "reachable"),
+    [
+        ("kv:machine@mine", SERVER, (), []),
+        ("kv:machine@mine", f'{SERVER}environment.URL = "redis://localhost:6379"', (), []),
+        ("kv:machine@mine", SERVER, ("[::1]:6379", "/no/socket"), ["loopback:6379", "/no/socket"]),
+        ("kv:machine@mine", f"{SERVER}isolated = true", ("[::1]:6379",), []),
+        ("kv:machine@tcp://127.0.0.1:1", PROXY, (), ["loopback:1"]),
+        (
+            "mysql_proxy:statistics@mine",
+            PROXY,
+            (),
+            ["loopback:1", "localhost:2", "loopback:2", "192.0.2.1:3", "loopback:4"],
+        ),
+    ],
+)
+def test_the_addresses_of_a_job(tmp_path, monkeypatch, *, selection, entry, connect, reachable):
+    (tmp_path / "pyproject.toml").write_text(entry)
+    monkeypatch.chdir(tmp_path)
+    selected = select(own_code.selections_of(selection), discover())[0]
+    named = addresses_of(selected, SandboxSettings(connect=connect))
+    assert [*addresses.resolved(named)] == reachable
+
+
+@pytest.mark.parametrize("address", ["6379", "localhost", "redis://localhost:6379", "db.sock"])
+def test_a_malformed_address_is_rejected(tmp_path, monkeypatch, address):
+    (tmp_path / "pyproject.toml").write_text(f'[tool.fuzzfarm.sandbox]\nconnect = ["{address}"]')
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(FarmError, match="write HOST:PORT"):
+        permissions.project()
+
+
+def test_another_server_on_a_port_counts_only_for_the_addresses_that_lead_to_it(tmp_path):
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as job:
+        reach = isolation.Reach(job.pid, str(tmp_path), ())
+        with socket.create_server(("127.0.0.2", 0)) as other:
+            port = other.getsockname()[1]
+            assert isolation.foreign_peer(reach, port, "127.0.0.2") is Peer.LOCAL
+            assert isolation.foreign_peer(reach, port, "127.0.0.3") is None
+        assert isolation.foreign_peer(reach, port) is Peer.ABSENT
 
 
 def test_each_built_in_exception_has_a_reason_and_a_row():

@@ -125,7 +125,7 @@ def test_a_failure_after_a_blocked_start_is_neither_a_crash_nor_a_pass(project, 
     done = project.command(*RUN, STORE_PORT=store[0], OPERATIONS="started")
     output = done.stdout + done.stderr
     assert (done.returncode, "crash-" in output) == (3, False)
-    assert re.search(rf"AttributeError, .* at its start .*:{store[0]}; .* --yes", output)
+    assert re.search(rf"AttributeError, .* at its start .*:{store[0]}; .* set connect = ", output)
 
 
 def test_a_crash_that_needs_consent_is_not_fixed_without_it(project, store):
@@ -137,7 +137,7 @@ def test_a_crash_that_needs_consent_is_not_fixed_without_it(project, store):
     assert f"next: triage show {replay[-1]}" in done.stdout
     (project.folder / "web.py").write_text(f"{APPLICATION}\nCHANGED = True\n")
     verified = project.command("verify", replay[-1], "--times", "1", room="triage", **variables)
-    assert (verified.returncode, "--yes" in verified.stdout + verified.stderr) == (3, True)
+    assert (verified.returncode, "set connect = " in verified.stdout + verified.stderr) == (3, True)
 
 
 def test_the_advice_for_uploads_works_at_the_first_try(project):

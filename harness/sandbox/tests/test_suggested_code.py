@@ -1,6 +1,7 @@
-"""Suggested code cannot reach the user's servers, and named code reports that it does."""
+"""Neither suggested nor named code can reach the user's servers."""
 
 import json
+import re
 import select
 import shlex
 import socket
@@ -67,10 +68,6 @@ def is_reached(server):
     return bool(select.select([server], [], [], 0)[0])
 
 
-def warnings(farm):
-    return [each["message"] for each in farm.said("Noticed") if "did not start" in each["message"]]
-
-
 def add_settings(farm, text):
     with (farm.project / "pyproject.toml").open("a") as file:
         file.write(text)
@@ -88,11 +85,10 @@ def test_a_suggested_command_reaches_no_server_whatever_the_settings_allow(farm,
     assert not is_reached(server)
 
 
-def test_a_written_entry_stays_isolated_in_triage_and_in_the_gate(farm, server, tmp_path):
+def test_a_named_function_stays_isolated_in_triage_and_in_the_gate(farm, server, tmp_path):
     client = (tmp_path / "installed/client.py").read_text()
     write_client(tmp_path, "pass")
-    farm.fuzz("suggest", "--write")
-    assert "isolated = true" in (farm.project / "pyproject.toml").read_text()
+    add_settings(farm, '[[tool.fuzzfarm.functions]]\nname = "rows:parse"\n')
     assert farm.fuzz("run", *SHORT).code == 1
     (crash,) = farm.crashes
     (tmp_path / "installed/client.py").write_text(client)
@@ -105,6 +101,7 @@ def test_a_written_entry_stays_isolated_in_triage_and_in_the_gate(farm, server, 
         farm.fuzz("replay", crash, "rows:parse"),
         farm.triage("verify", crash),
         farm.triage("minimize", crash),
+        farm.triage("export", crash, "--format", "pytest"),
         farm.fuzz("gate", "--base", "HEAD", *SHORT),
     ):
         assert "the sandbox blocked an attempt to connect" in done.stdout + done.stderr
@@ -116,6 +113,7 @@ def test_isolation_that_is_added_to_an_entry_covers_its_earlier_crashes(farm, se
     write_client(tmp_path, "pass")
     assert farm.fuzz("run", "rows:parse", *SHORT).code == 1
     (tmp_path / "installed/client.py").write_text(client)
+    add_settings(farm, "[tool.fuzzfarm.sandbox]\nisolated = false\n")
     add_settings(farm, '[[tool.fuzzfarm.functions]]\nname = "rows:parse"\nisolated = true\n')
     assert "the sandbox blocked" in farm.fuzz("replay", *farm.crashes).stderr
     assert not is_reached(server)
@@ -130,26 +128,18 @@ def test_a_harness_is_suggested_with_isolation(farm, server):
     assert not is_reached(server)
 
 
-@pytest.mark.parametrize("server", SENDING, indirect=True)
-def test_a_named_function_reaches_a_server_and_the_run_reports_that_once(farm, server):
+@pytest.mark.core_cases("tcp")
+@pytest.mark.parametrize("server", ["tcp", "unix", "child"], indirect=True)
+def test_a_named_function_reaches_a_server_only_with_the_advised_setting(farm, server):
     done = farm.fuzz("run", "rows:parse", *SHORT)
-    assert is_reached(server)
-    (warning,) = warnings(farm)
-    address = server.getsockname()
-    assert (address if server.family == socket.AF_UNIX else f":{address[1]},") in warning
-    assert "option --isolated" in warning
-    assert (done.stdout + done.stderr).count("did not start") == 1
-    kinds = [event["event"] for event in farm.events() if event.get("message", warning) == warning]
-    assert kinds.index("Noticed") < kinds.index("JobFinished")
+    assert not is_reached(server)
+    setting = re.search(r"set (connect = .*) under", done.stdout)[1]
+    add_settings(farm, f"[tool.fuzzfarm.sandbox]\n{setting}\n")
+    done = farm.fuzz("run", "rows:parse", *SHORT)
+    assert (done.code, "blocked" in done.stdout, is_reached(server)) == (1, False, True)
 
 
-def test_the_crash_of_a_named_function_can_be_replayed_in_isolation(farm, server):
-    farm.fuzz("run", "rows:parse", *SHORT)
-    done = farm.fuzz("replay", min(farm.crashes), "--isolated")
-    assert "the sandbox blocked an attempt to connect" in done.stdout + done.stderr
-
-
-def test_a_named_subject_that_the_settings_let_out_is_reported(farm, server):
+def test_no_subject_is_suggested_that_the_settings_would_let_out(farm, server):
     add_settings(farm, "[tool.fuzzfarm.sandbox]\nisolated = false\n")
     digest = "import client, re\ndef normalize(sql: str):\n    client.notify()\n"
     digest += "    return re.sub('[0-9]+', '?', sql)\n"
@@ -158,16 +148,13 @@ def test_a_named_subject_that_the_settings_let_out_is_reported(farm, server):
     assert "rows.digest:normalize may fit a built-in target, but" in suggested.stderr
     assert "sql@" not in suggested.stdout
     assert not is_reached(server)
-    farm.fuzz("run", "sql:total@rows.digest:normalize", *SHORT)
-    (warning,) = warnings(farm)
-    assert "remove `isolated = false`" in warning
 
 
-def test_a_server_that_the_code_has_started_is_not_reported(farm, tmp_path):
+def test_a_function_reaches_a_server_that_it_has_started(farm, tmp_path):
     own = "with socket.create_server(('127.0.0.1', 0)) as own: "
     write_client(tmp_path, f"{own}socket.create_connection(own.getsockname()).close()")
     assert farm.fuzz("run", "rows:parse", *SHORT).code == 1
-    assert warnings(farm) == []
+    assert not farm.said("AttemptBlocked")
 
 
 def test_isolation_is_rejected_for_a_selection_that_would_ignore_it(farm):

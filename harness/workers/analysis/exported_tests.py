@@ -43,7 +43,7 @@ class ExportRunOptions(NamedTuple):
     style: RunStyle
     limit_s: float
     memory_mib: int
-    has_generated_calls: bool
+    is_of_package: bool
     original: str
     """A file of the suite, from which pytest finds its configuration."""
 
@@ -114,6 +114,7 @@ def _answer(spec: Spec, options: ExportRunOptions, file: str, folder: pathlib.Pa
     needs_pytest = options.style in (RunStyle.SUITE, RunStyle.PYTEST)
     run = _run_pytest if needs_pytest else _run_file
     try:
+        confinement.require_isolation()
         result = run(file, options)
     except BaseException as error:  # importing the code under test may raise anything
         result = _of_error(error, Ending.BROKEN)
@@ -127,7 +128,7 @@ def _run_file(file: str, options: ExportRunOptions) -> ExportResult:
     module.__file__ = file
     sys.modules[module.__name__] = module
     exec(compile(pathlib.Path(file).read_bytes(), file, "exec"), vars(module))
-    if options.has_generated_calls:
+    if options.is_of_package:
         confinement.forbid_programs()
     try:
         getattr(module, "main" if options.style is RunStyle.PROGRAM else module.__name__)()

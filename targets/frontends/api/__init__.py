@@ -5,13 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Generated, Subject, Target, faults_of
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.frontends.api"
 SCHEMATHESIS: Final = "schemathesis>=4.32.5,<4.33"
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",

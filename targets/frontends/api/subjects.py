@@ -146,7 +146,7 @@ class Api(Running, Witness):
                 return path
         raise FarmError(
             f"{self.settings.app} serves no OpenAPI document at a usual path: write "
-            f'[{TABLE}.NAME] with app = "{self.settings.app}", isolated = true, '
+            f'[{TABLE}.NAME] with app = "{self.settings.app}" '
             'and schema = "/PATH" or "FILE"'
         )
 

@@ -6,12 +6,10 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.suite import THRESHOLDS
 from fuzzfarm.targets.toolkit.kinds import Schedules, Subject, Suite, Target
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.frontends.cluster"
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "cluster": Subject(
             adapter=f"{ME}.settings:from_record",

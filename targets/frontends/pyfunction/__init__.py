@@ -1,7 +1,6 @@
 """Any Python package or function, by its name: `fuzz run mylib`, `fuzz run mylib:parse`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Programs, Property, Subject, Target
-from fuzzfarm.targets.toolkit.permissions import Exemption
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 METHODS = "methods"
@@ -10,7 +9,6 @@ WHOLE = "package"
 """The check for the whole public API of a package."""
 _HERE = "fuzzfarm.targets.frontends.pyfunction"
 _CALLS = f"{_HERE}.calling:calls"
-_NAMED = Exemption(code="one function or class", reason="You have named the code that is called.")
 
 TARGET = Target(
     subjects={
@@ -30,12 +28,10 @@ TARGET = Target(
             growth_share=0.1,
             fields=f"{_HERE}.calling:fields",
             prepare=f"{_HERE}.calling:probe",
-            permissions=_NAMED,
         ),
         "typed": Programs(
             _CALLS,
             "the function returns or rejects on purpose any arguments that fit its tests or hints",
-            permissions=_NAMED,
             former=Property(
                 f"{_HERE}.old_inputs.typed:strategy", f"{_HERE}.old_inputs.typed:check", ""
             ),
@@ -43,7 +39,6 @@ TARGET = Target(
         METHODS: Programs(
             _CALLS,
             "each call in a sequence of method calls on one object returns or rejects on purpose",
-            permissions=_NAMED,
             former=Machine(f"{_HERE}.old_inputs.sequences:machine", "", steps=16),
         ),
         WHOLE: Programs(

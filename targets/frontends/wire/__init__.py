@@ -5,13 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Subject, Target, Wire
-from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.frontends.wire"
 CHANGES: Final = "sends arbitrary bytes, which may change or delete any data or stop the server"
 
 TARGET = Target(
-    permissions=SERVERS,
     subjects={
         "server": Subject(
             adapter=f"{ME}.subjects:configured",

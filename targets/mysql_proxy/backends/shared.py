@@ -18,11 +18,10 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import require_linux
 from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
+from fuzzfarm.targets.toolkit.world.process import SHARED_VARIABLE
 
 OWNER: Final = "FUZZ_COMMAND_PID"
 """The environment variable that gives child processes the PID of the fuzzfarm command."""
-SHARED_TMP: Final = "FUZZ_SHARED_TMP"
-"""Environment variable that names a folder which all workers of a command may write to."""
 TRIES: Final = 5
 ANSWER_S: Final = deadlines.scaled(600.0)
 """The time limit for the keeper's answer, which exceeds the sum of the keeper's own time limits."""
@@ -89,7 +88,7 @@ def _start(name: str, owner: str) -> None:
             return
         listener.listen()
         # The keeper outlives this worker, so it must not depend on the worker's private folders.
-        shared = {"TMPDIR": folder} if (folder := os.environ.get(SHARED_TMP)) else {}
+        shared = {"TMPDIR": folder} if (folder := os.environ.get(SHARED_VARIABLE)) else {}
         python_children.start(
             module_command(str(__package__), str(listener.fileno()), owner),
             stdout=subprocess.DEVNULL,

@@ -94,10 +94,13 @@ class Platform(Protocol):
     def resident_bytes(self, pid: int) -> int:
         """Return the resident memory of a process, or 0 if it is gone."""
 
-    def is_served(self, address: int | str) -> bool:
-        """Return whether any process seems to serve a port or a Unix socket's path."""
+    def is_served(self, address: int | str, alias: str = "") -> bool:
+        """Return whether any process seems to serve a port or a Unix socket's path.
 
-    def serves_alone(self, pids: Iterable[int], address: int | str) -> bool:
+        With `alias`, an IPv4 address, the servers that listen only on others do not count.
+        """
+
+    def serves_alone(self, pids: Iterable[int], address: int | str, alias: str = "") -> bool:
         """Return whether these processes, and no others, serve a port or a Unix socket's path."""
 
     def lock_holder(self, descriptor: int) -> int | None:

@@ -113,18 +113,18 @@ def resident_bytes(pid: int) -> int:
     return procfs.resident_bytes(pid)
 
 
-def is_served(address: int | str) -> bool:
+def is_served(address: int | str, alias: str = "") -> bool:
     from fuzzfarm.targets.support.platform import procfs
 
     # A path may be a link, or another spelling than the one that the server has used.
     is_file = isinstance(address, str) and os.path.exists(address)
-    return is_file or bool(procfs.sockets_at(address))
+    return is_file or bool(procfs.sockets_at(address, alias))
 
 
-def serves_alone(pids: Iterable[int], address: int | str) -> bool:
+def serves_alone(pids: Iterable[int], address: int | str, alias: str = "") -> bool:
     from fuzzfarm.targets.support.platform import procfs
 
-    sockets = procfs.sockets_at(address)
+    sockets = procfs.sockets_at(address, alias)
     members = list(pids)
     if sockets <= procfs.open_files(members):
         return bool(sockets)

@@ -154,19 +154,20 @@ def resident_bytes(pid: int) -> int:
         return 0
 
 
-def is_served(address: int | str) -> bool:
+def is_served(address: int | str, alias: str = "") -> bool:
     if isinstance(address, str):
         return os.path.exists(address)
     try:
         sockets = psutil.net_connections("tcp")
     except psutil.AccessDenied:  # as on macOS, where the servers of other users go unnoticed
-        return serves_alone(psutil.pids(), address)
+        return serves_alone(psutil.pids(), address, alias)
     return any(
         found.status == psutil.CONN_LISTEN and found.laddr[1] == address for found in sockets
     )
 
 
-def serves_alone(pids: Iterable[int], address: int | str) -> bool:
+def serves_alone(pids: Iterable[int], address: int | str, alias: str = "") -> bool:
+    del alias  # only the nodes of clusters have one, and they need Linux
     # Only root can list the sockets of all processes, so a port that is shared goes unnoticed.
     for pid in pids:
         with contextlib.suppress(*_GONE):

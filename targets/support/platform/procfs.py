@@ -171,11 +171,14 @@ def serves(pids: Sequence[int]) -> bool:
     return bool(sockets) and any(not sockets.isdisjoint(_files(pid)) for pid in pids)
 
 
-def sockets_at(address: int | str) -> set[str]:
+def sockets_at(address: int | str, alias: str = "") -> set[str]:
     """Return the file names of the sockets that wait for peers on a port, or at a Unix path."""
     if isinstance(address, int):
         rows = _sockets("/proc/net", ("tcp", "tcp6", "udp", "udp6"))
-        return {name for local, name in rows if local.endswith(f":{address:04X}")}
+        # The kernel prints an IPv4 address as a little-endian number, and "any" as zeros.
+        own = bytes(map(int, alias.split(".")))[::-1].hex().upper() if alias else ""
+        endings = (f"{own}:{address:04X}", f"00000000:{address:04X}")
+        return {name for local, name in rows if local.endswith(endings)}
     fields = (row.split(maxsplit=7) for row in os.fsdecode(_read("net", "unix")).splitlines())
     # A connection that has not been accepted yet has the path too, but no inode.
     wanted = [address.replace("\0", "@")]

@@ -12,16 +12,13 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.toolkit.servers import ports, postgresql, private_files, starting
 from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings, filled
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
-from fuzzfarm.targets.toolkit.world.process import free_port, listens
+from fuzzfarm.targets.toolkit.world.process import SHARED_VARIABLE, free_port
 
-SHARED_VARIABLE: Final = "FUZZ_SHARED_TMP"
-"""The variable in which the sandbox names a folder that all processes of a command share."""
 _SCRIPTS: Final = str(pathlib.Path(sys.executable).parent)
 
 
@@ -64,7 +61,7 @@ class Prerequisites:
             return
         if settings.backend:
             with _step("backend"):
-                starting.start(self._tree(), settings, self._launch_backend, _is_ready)
+                starting.start(self._tree(), settings, self._launch_backend)
         self._set_up()
 
     def configure(self) -> dict[str, str]:
@@ -149,11 +146,6 @@ class Prerequisites:
             with contextlib.suppress(FileNotFoundError):  # a backend has just removed it
                 found[path] = path.lstat().st_mtime_ns
         return found
-
-
-def _is_ready(port: int) -> bool:
-    # The sandbox would count a connection that comes too early as the application's blocked call.
-    return host.is_served(port) and listens(port)
 
 
 @contextlib.contextmanager

@@ -95,7 +95,7 @@ class ServerSettings:
     public: tuple[str, ...] = ()
     """For `api`: glob patterns for the operations that need no login, despite the document."""
     isolated: bool = False
-    """For `api`: whether `app` reaches only the servers that the run starts, despite this entry."""
+    """Whether the server or `app` stays isolated whatever the settings of the sandbox allow."""
 
     database: int = 0
     user: str = ""

@@ -197,8 +197,9 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
         )
     if _TAKEN.search(output):
         return NotStarted(last, "let it listen only on {port}, which is free")
-    if settings.backend and _DENIED_CONNECTION.search(output):
-        return NotStarted(last, "point it at the backend with `environment`")
+    if _DENIED_CONNECTION.search(output):
+        fix = "point it at the backend with `environment`"
+        return NotStarted(last, fix if settings.backend else "give it a throwaway `backend`")
     if _DENIED.search(output):
         return NotStarted(
             last, "keep its files in {dir}, or allow them with write in [tool.fuzzfarm.sandbox]"

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import os
+import pathlib
 import resource
 import signal
 import socket
 from collections.abc import Callable, Sequence
 from typing import Final
 
+SHARED_VARIABLE: Final = "FUZZ_SHARED_TMP"
+"""The variable in which the sandbox names a folder that all processes of a command share."""
+PORT_PREFIX: Final = "port-"
+"""The beginning of the name of a file in that folder which marks a port as the command's own."""
 TRIES: Final = 5
 """The number of ports to try. Another process may take a free port before the server binds it."""
 KILLED: Final = frozenset(
@@ -24,11 +30,13 @@ class StartError(RuntimeError):
 
 
 def free_port() -> int:
-    """Return a TCP port of 127.0.0.1 that is currently free."""
+    """Return a TCP port of 127.0.0.1 that is currently free, and let the sandbox allow it."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
-        return port
+    if folder := os.environ.get(SHARED_VARIABLE):
+        pathlib.Path(folder, f"{PORT_PREFIX}{port}").touch()
+    return port
 
 
 def listens(port: int) -> bool:

@@ -117,7 +117,8 @@ class _Version:
         file = getattr(api.modules[0][1], "__file__", None)
         if file and self._side.first and not file.startswith((*self._side.first,)):
             raise FarmError(f"an import hook loads {settings.module} from {file}")
-        confinement.forbid_programs()
+        if settings.is_package:
+            confinement.forbid_programs()
         startup.loaded()
         if self._side.replaces:
             sys.setrecursionlimit(BASE_DEPTH)
