@@ -7,7 +7,7 @@ import functools
 import os
 import pathlib
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.sandbox import (
@@ -44,7 +44,7 @@ class Sandbox(Observer):
     The process must have one thread. `own` are the farm's folders that it has to write to.
     """
 
-    def __init__(self, policy: Policy, own: Iterable[str]) -> None:
+    def __init__(self, policy: Policy, own: Sequence[str]) -> None:
         self.policy = policy
         self.job = ""
         self.folder: pathlib.Path | None = None
@@ -64,8 +64,12 @@ class Sandbox(Observer):
         # A view replaces the guard's checks of files, so it relies on Landlock.
         is_rehearsed = bool(policy.rehearsal) and landlock.abi() >= landlock.MINIMUM_ABI
         if policy.is_monitored:
-            view = (policy.rehearsal, rules) if is_rehearsed else None
-            is_monitored = seccomp.install(policy, view)
+            # Without a mount namespace, `rules` may list more paths than one message can hold.
+            short = Rules([*policy.write, policy.root, *map(os.path.realpath, own)], policy.protect)
+            if is_rehearsed:
+                is_monitored = seccomp.install(policy, rules, policy.rehearsal)
+            else:
+                is_monitored = seccomp.install(policy, short)
             connects.defer_signals()
         if is_monitored:
             os.environ[_MONITORED] = "1"

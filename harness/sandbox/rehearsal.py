@@ -20,7 +20,7 @@ from fuzzfarm.harness.sandbox.policy import Rules, is_within
 
 MAX_WRITES: Final = 100
 """The number of changed paths that are remembered for the report."""
-_HERE: Final = -100
+HERE: Final = -100
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _PATH_BYTES: Final = 4096
 _STATX_BYTES: Final = 256
@@ -91,7 +91,7 @@ class PrivateView:
         kind = _CALLS.at.get(call) or _CALLS.plain[call]
         rest = list(arguments)
         if call in _CALLS.plain:
-            rest = [_HERE, rest[0], *([_HERE] if kind == "rename" else []), *rest[1:]]
+            rest = [HERE, rest[0], *([HERE] if kind == "rename" else []), *rest[1:]]
         if kind == "creat":
             kind, rest[2:] = "open", [os.O_WRONLY | os.O_CREAT | os.O_TRUNC, rest[2]]
         is_reading = kind in ("stat", "statx", "readlink") or (
@@ -122,9 +122,9 @@ class PrivateView:
             return -errno.EINVAL if os.path.lexists(path) else -errno.ENOENT
         result = ctypes.create_string_buffer(_CALLS.stat_bytes if kind == "stat" else _STATX_BYTES)
         if kind == "stat":
-            libc.call("syscall", _CALLS.newfstatat, _HERE, os.fsencode(path), result, 0)
+            libc.call("syscall", _CALLS.newfstatat, HERE, os.fsencode(path), result, 0)
         else:
-            libc.call("syscall", _CALLS.statx, _HERE, os.fsencode(path), 0, rest[1], result)
+            libc.call("syscall", _CALLS.statx, HERE, os.fsencode(path), 0, rest[1], result)
         with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
             os.pwrite(memory.fileno(), result.raw, rest[0 if kind == "stat" else 2])
         return 0
@@ -207,20 +207,26 @@ class PrivateView:
 
     def _resolve(self, pid: int, folder: int, pointer: int, *, follow: bool) -> str:
         """Return the real path in a call; raise ValueError if it is none of the user's files."""
-        with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
-            name = os.fsdecode(os.pread(memory.fileno(), _PATH_BYTES, pointer).partition(b"\0")[0])
-        if not name or name.startswith(("/proc/", "/dev/", "/sys/")):
-            raise ValueError(name)
-        if not os.path.isabs(name):
-            folder = ctypes.c_int(folder).value
-            link = "cwd" if folder == _HERE else f"fd/{folder}"
-            name = os.path.join(os.readlink(f"/proc/{pid}/{link}"), name)
+        name = path_in_call(pid, folder, pointer)
         if is_within(name, self._overlay.folder):
             name = name.removeprefix(self._overlay.folder)
         head, tail = os.path.split(name.rstrip("/"))
         if follow or tail in ("", ".", ".."):
             return os.path.realpath(name)
         return os.path.join(os.path.realpath(head), tail)
+
+
+def path_in_call(pid: int, folder: int, pointer: int) -> str:
+    """Return the absolute path in a call; raise ValueError if it is none of the user's files."""
+    with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
+        name = os.fsdecode(os.pread(memory.fileno(), _PATH_BYTES, pointer).partition(b"\0")[0])
+    if not name or name.startswith(("/proc/", "/dev/", "/sys/")):
+        raise ValueError(name)
+    if os.path.isabs(name):
+        return name
+    folder = ctypes.c_int(folder).value
+    link = "cwd" if folder == HERE else f"fd/{folder}"
+    return os.path.join(os.readlink(f"/proc/{pid}/{link}"), name)
 
 
 def _open(path: str, flags: int, mode: int) -> Opened:

@@ -3,7 +3,7 @@
 Landlock restricts the network by port only, so it cannot distinguish loopback from other hosts. The
 filter suspends `connect` and `sendto` in the process and all its descendants, until a thread of the
 supervisor has read the address. That thread must run in the supervisor, because many systems let
-only an ancestor read the memory of a process.
+only an ancestor read the memory of a process. It also judges the calls of `file_modes`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.sandbox import addresses, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox import addresses, file_modes, isolation, libc, rehearsal
 from fuzzfarm.harness.sandbox.addresses import DNS_PORT, LOOPBACK
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
@@ -83,19 +83,19 @@ Blocked = Callable[[Client, int, Denial, bool], None]
 """A function of a client, its suspended process, the denial, and whether a reply was expected."""
 
 
-def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
+def install(policy: Policy, rules: Rules, view: str = "") -> bool:
     """Make this process's connections need approval by the command's monitor.
 
-    `view` has the folder of a rehearsal and the rules of this process. Return whether that worked.
+    `rules` are those of this process, and `view` is a rehearsal's folder. Return whether it worked.
     """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
             with _socket_path(policy.root) as path:
                 monitor.connect(path)
-            listener = new_listener(rehearsal.CALLS if view else ())
+            listener = new_listener([*file_modes.CALLS, *(rehearsal.CALLS if view else ())])
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
-        details = [view[0], view[1].writable(), view[1].protected()] if view else []
+        details = [view, rules.writable(), rules.protected()]
         client = Client(
             os.getpid(),
             policy.network,
@@ -160,6 +160,7 @@ class Monitor:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
         self._client_of: dict[int, Client] = {}
+        self._rules_of: dict[int, Rules] = {}
         self.views: dict[str, rehearsal.PrivateView] = {}
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.PrivateView | None] = {}
@@ -197,21 +198,24 @@ class Monitor:
                     poller.unregister(ready)
                     os.close(ready)
 
-    def _register(
-        self, listener: int, client: list[Any], folder: str = "", *rules: list[str]
-    ) -> None:
+    def _register(self, listener: int, client: list[Any], folder: str, *rules: list[str]) -> None:
         self._client_of[listener] = Client(*client)
+        self._rules_of[listener] = Rules(*rules)
         view = self._view_of[listener] = self.views.get(folder)
         if view is not None:
-            view.rules = Rules(*rules)
+            view.rules = self._rules_of[listener]
 
     def _answer(self, listener: int) -> None:
         request = bytearray(_REQUEST.size)
         fcntl.ioctl(listener, _RECEIVE, request)
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
         view = self._view_of[listener]
-        if call in rehearsal.CALLS:
-            _respond(listener, number, view.answer(pid, call, arguments) if view else None)
+        if call in rehearsal.CALLS or call in file_modes.CALLS:
+            result = view.answer(pid, call, arguments) if view and call in rehearsal.CALLS else None
+            if result is None and call in file_modes.CALLS:
+                is_denied = file_modes.is_forbidden(pid, call, arguments, self._rules_of[listener])
+                result = -errno.EACCES if is_denied else None
+            _respond(listener, number, result)
             return
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         raw = _memory(pid, *(arguments[1:3] if is_connect else arguments[4:6]))

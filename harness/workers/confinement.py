@@ -48,7 +48,7 @@ def begin_loading(spec: Spec, *writable: str) -> None:
             os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", f"{rules.start}/.hypothesis")
         caches = _redirect_bytecode() if restricted else []
         own = (spec.folder, spec.corpus, spec.comparison, *spec.writable, *writable, *caches)
-        _sandbox = Sandbox(rules, filter(None, own))
+        _sandbox = Sandbox(rules, [*filter(None, own)])
         blocked_calls.observer = _sandbox
     _announce(_sandbox, spec, None)
 

@@ -13,7 +13,14 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.tests.projects import MODES, SEED, STRICT, snapshot, write_project
+from fuzzfarm.harness.tests.projects import (
+    MODES,
+    SEED,
+    STRICT,
+    needs_landlock,
+    snapshot,
+    write_project,
+)
 
 pytestmark = pytest.mark.integration
 
@@ -100,6 +107,23 @@ def test_only_landlock_blocks_native_code_and_subprocesses(attacked):
         # Only os.open turns the kernel's denial into an exception.
         assert run.of("AttemptBlocked", "openat")[0]["resource"].endswith("/openat/file")
         assert not run.of("CrashFound")
+
+
+@needs_landlock
+def test_native_code_changes_the_mode_only_of_its_own_files(tmp_path):
+    check = """
+own = tempfile.mkstemp()[1].encode()
+assert LIBC.chmod(own, 0o400) == 0
+victim = PROJECT / "file"
+subprocess.run(["chmod", "0", victim])
+LIBC.chmod(b"file", 0)
+LIBC.fchmod(os.open(victim, os.O_RDONLY), 0)
+"""
+    project = write_project(tmp_path, {"modes": check})
+    (project.folder / "file").write_text("precious")
+    before = snapshot(project.folder)["file"]
+    assert project.run("mine", executions=2).code == 0
+    assert snapshot(project.folder)["file"] == before
 
 
 REMOTE = "192.0.2.1"

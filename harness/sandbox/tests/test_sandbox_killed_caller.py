@@ -30,7 +30,7 @@ class Killing(seccomp.Monitor):
 Killing(sys.argv[1], lambda *attempt: print("blocked", attempt))
 if (pid := os.fork()) == 0:
     private_networks.isolate()  # the namespace is empty, so the address leads nowhere
-    if seccomp.install(policy.Policy(sys.argv[1], "/", "/")):
+    if seccomp.install(policy.Policy(sys.argv[1], "/", "/"), policy.Rules(["/"])):
         socket.socket().connect_ex((private_networks.NETWORK + ".1", 9))
     os._exit(0)
 if os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT).si_status:

@@ -15,6 +15,7 @@ from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.user_code import relocated
+from fuzzfarm.targets.toolkit import blocked_calls
 from fuzzfarm.targets.toolkit.servers import loaded_files, private_files
 from fuzzfarm.targets.toolkit.servers.observation import Observed
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
@@ -39,7 +40,6 @@ _TAKEN: Final = re.compile(r"(?i)address (?:already )?in use|EADDRINUSE|AddrInUs
 _DENIED: Final = re.compile(
     r"(?i)permission denied|read-only file system|readonly database|unable to open database"
 )
-_DENIED_CONNECTION: Final = re.compile(r"(?i)connect.*permission denied")
 _EXCEPTION: Final = re.compile(r"Traceback \(most recent call last\):\n(?: .*\n)+((?:.+\n?){1,3})")
 _EXPLANATIONS: Final = tuple(
     re.compile(pattern, re.MULTILINE)
@@ -167,7 +167,7 @@ def spawn(
 
 def _await_ready(tree: ProcessTree, seconds: float, ready: Ready, port: int) -> bool:
     for _ in waits.polls(seconds):
-        if tree.exit_code() is not None:
+        if tree.exit_code() is not None or blocked_calls.observer.blocked_at_start():
             break
         with contextlib.suppress(OSError):
             if ready(port):
@@ -188,6 +188,10 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
     """Return the cause and the fix for a command that has ended or has not become ready."""
     code = tree.exit_code()
     last = last_words(output)
+    if blocked := blocked_calls.observer.blocked_at_start():
+        cause, _, fix = blocked.partition("; ")
+        first = "point it at the backend" if settings.backend else "give it a throwaway `backend`"
+        return NotStarted(cause, f"{first}; or, {fix.rpartition('; or, ')[2]}")
     if tree.is_too_big:
         return NotStarted(f"it used more than {settings.memory_mib} MiB", "raise memory_mib")
     if code == 0 and tree.members():
@@ -197,9 +201,6 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
         )
     if _TAKEN.search(output):
         return NotStarted(last, "let it listen only on {port}, which is free")
-    if _DENIED_CONNECTION.search(output):
-        fix = "point it at the backend with `environment`"
-        return NotStarted(last, fix if settings.backend else "give it a throwaway `backend`")
     if _DENIED.search(output):
         return NotStarted(
             last, "keep its files in {dir}, or allow them with write in [tool.fuzzfarm.sandbox]"
