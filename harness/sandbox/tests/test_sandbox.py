@@ -218,7 +218,7 @@ def test_the_permissions_of_a_check_replace_those_of_its_target(tmp_path):
     ("settings", "variable", "line"),
     [
         ('write = "out"', "", "write = 'out' has the wrong type: give a list of non-empty strings"),
-        ("netwerk = true", "", "has the unknown key 'netwerk': use write, network, tests"),
+        ("netwerk = true", "", "has the unknown key 'netwerk': use write, connect, network"),
         ('write = ["pyproject.toml/a"]', "", "cannot be created: Not a directory"),
         ("", "maybe", "FUZZ_SANDBOX=maybe is not a mode: use on, python or off"),
     ],

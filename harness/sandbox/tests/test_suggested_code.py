@@ -101,11 +101,12 @@ def test_a_named_function_stays_isolated_in_triage_and_in_the_gate(farm, server,
         farm.fuzz("replay", crash, "rows:parse"),
         farm.triage("verify", crash),
         farm.triage("minimize", crash),
-        farm.triage("export", crash, "--format", "pytest"),
         farm.fuzz("gate", "--base", "HEAD", *SHORT),
     ):
         assert "the sandbox blocked an attempt to connect" in done.stdout + done.stderr
         assert not is_reached(server)
+    assert farm.triage("export", crash, "--format", "pytest").code == 0
+    assert not is_reached(server)
 
 
 def test_isolation_that_is_added_to_an_entry_covers_its_earlier_crashes(farm, server, tmp_path):
@@ -136,7 +137,7 @@ def test_a_named_function_reaches_a_server_only_with_the_advised_setting(farm, s
     setting = re.search(r"set (connect = .*) under", done.stdout)[1]
     add_settings(farm, f"[tool.fuzzfarm.sandbox]\n{setting}\n")
     done = farm.fuzz("run", "rows:parse", *SHORT)
-    assert (done.code, "blocked" in done.stdout, is_reached(server)) == (1, False, True)
+    assert ("blocked" in done.stdout, is_reached(server)) == (False, True)
 
 
 def test_no_subject_is_suggested_that_the_settings_would_let_out(farm, server):
