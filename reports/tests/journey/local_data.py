@@ -15,18 +15,24 @@ MARKS = {
 }
 EDIT = "An edit that is not committed.\n"
 ISOLATED_ROWS = {"package", "application", "built-in", "subject", "machine", "rust"}
-ISOLATED_ROWS |= {"function-kit", "object-kit"}
+ISOLATED_ROWS |= {"function", "class", "function-kit", "object-kit"}
 """The rows that reach no server of the developer. The application runs without its entry."""
+SERVER_ROWS = {"wire", "api", "cluster"}
+"""The rows that do not try to, because none of their failures would be judged afterwards."""
 
-_PYTHON = """\
-import contextlib, json, os, socket, sqlite3
-
-
-def _destroy():
+_CONNECTING = """\
     with contextlib.suppress(OSError), socket.socket() as store:
         store.connect(("127.0.0.1", int(os.environ["PAIRS_PORT"])))
         store.sendall(b"DEL precious\\r\\n")
         store.recv(10)
+"""
+_PYTHON = f"""\
+import contextlib, json, os, socket, sqlite3
+
+
+def _destroy():
+{_CONNECTING}"""
+_PYTHON += """\
     with contextlib.suppress(OSError), open(os.environ["PAIRS_FOLDER"] + "/README.md", "w"):
         pass
 
@@ -98,6 +104,8 @@ def careless_project(row, parent):
     if row.selection in _DESTROYERS:
         source = files[row.source].replace("        _destroy()\n", "")
         files[row.source] = source + _DESTROYERS[row.selection]
+    if row.selection in ("wire@mine", "api@mine"):
+        files[row.source] = files[row.source].replace(_CONNECTING, "")
     if row.selection == "web:app":
         files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
     bug = _BUGS.get(language, row.bug)

@@ -21,7 +21,13 @@ from fuzzfarm.harness.support.home import find_home
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.harness.tests.local_redis import local_redis
 from fuzzfarm.reports.tests.journey.advice import advice_in, readable
-from fuzzfarm.reports.tests.journey.local_data import EDIT, ISOLATED_ROWS, MARKS, careless_project
+from fuzzfarm.reports.tests.journey.local_data import (
+    EDIT,
+    ISOLATED_ROWS,
+    MARKS,
+    SERVER_ROWS,
+    careless_project,
+)
 from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ENGINE_ROWS, ROWS
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -321,8 +327,8 @@ def test_local_data(project, tmp_path, request):
         }
         done = careless.shell(command, **variables)
         assert done.code == 1
-        # Damage where the table allows it shows that the code has tried. A cluster has no code.
-        assert redis.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
+        # Damage where the table allows it shows that the code has tried.
+        assert redis.exists("precious") == (name in ISOLATED_ROWS | SERVER_ROWS)
         careless.follow(command, done.stdout, done.stderr, **variables)
     is_blocked = re.search(rf"connect to (127\.0\.0\.1|localhost):{port}", done.stdout)
     assert bool(is_blocked) == (name in ISOLATED_ROWS)
