@@ -256,13 +256,16 @@ class Monitor:
 
         if isinstance(local, str) and not local.startswith(("/", "\0")):
             local = os.path.realpath(f"/proc/{pid}/cwd/{local}")
+        is_resolver = local == DNS_PORT or str(local).startswith(_RESOLVER)
+        if is_resolver and client.has_servers:
+            return 0  # many servers connect to it at their start, and it holds no data
         reach = isolation.Reach(client.pid, self._root, client.addresses)
         alias = addresses.alias_of(packed)
         peer = isolation.foreign_peer(reach, local, alias, is_private)
         if peer is None:
             return 0
         resource = local if isinstance(local, str) else addresses.shown(alias or "localhost", local)
-        if local == DNS_PORT or resource.startswith(_RESOLVER):
+        if is_resolver:
             self._blocked(client, pid, Denial(resource, Peer.NAME_SERVER), True)
         elif _is_stream(pid, descriptor):  # `getaddrinfo` connects UDP sockets to sort its results
             self._blocked(client, pid, Denial(resource, peer), True)

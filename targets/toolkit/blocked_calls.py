@@ -1,4 +1,4 @@
-"""Lets the check of an application ask whether the sandbox has caused a failure."""
+"""Lets the check of an application or a server ask whether the sandbox has caused a failure."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ class Observer:
         return None
 
     def blocked_at_start(self) -> str | None:
-        """Return a line about a server that the application was denied at its start, or None."""
+        """Return a line about a server that the code was denied at its start, or None."""
         return None
 
     def end_start(self) -> None:

@@ -188,7 +188,7 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
     """Return the cause and the fix for a command that has ended or has not become ready."""
     code = tree.exit_code()
     last = last_words(output)
-    if blocked := blocked_calls.observer.blocked_at_start():
+    if blocked := blocked_calls.observer.cause_of(StartError(output)):
         cause, _, fix = blocked.partition("; ")
         first = "point it at the backend" if settings.backend else "give it a throwaway `backend`"
         return NotStarted(cause, f"{first}; or, {fix.rpartition('; or, ')[2]}")
