@@ -33,6 +33,7 @@ FOR_LINUX = {
     "the platform interface": ("targets/support/platform/",),
     "the kernel's part of the sandbox, which `landlock.abi` switches off": (
         *(f"harness/sandbox/{name}.py" for name in ("landlock", "mounts", "rehearsal", "seccomp")),
+        "harness/sandbox/file_modes.py",
         "harness/sandbox/libc.py",
     ),
     "the orphans of a build, which are ended only on Linux": ("harness/sandbox/revision_build.py",),
