@@ -3,7 +3,7 @@
 Landlock restricts the network by port only, so it cannot distinguish loopback from other hosts. The
 filter suspends `connect` and `sendto` in the process and all its descendants, until a thread of the
 supervisor has read the address. That thread must run in the supervisor, because many systems let
-only an ancestor read the memory of a process.
+only an ancestor read the memory of a process. It also judges the calls of `file_modes`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,8 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.sandbox import addresses, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox import addresses, file_modes, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox.addresses import DNS_PORT, LOOPBACK
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.targets.support import private_networks
@@ -44,7 +45,6 @@ _MACHINE: Final = {
     "x86_64": _Machine(0xC000_003E, 317, 42, 44),
     "aarch64": _Machine(0xC000_00B7, 277, 203, 206),
 }.get(os.uname().machine)
-LOOPBACK: Final = "loopback"
 _SOCKET: Final = "monitor"
 _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
 _ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
@@ -65,8 +65,7 @@ _CONTINUE: Final = 1
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 _DYING: Final = (errno.ESRCH, errno.ENOENT, errno.EBADF)
 """The errors from inspecting the socket of a process that is being killed."""
-
-DNS_PORT: Final = 53
+_RESOLVER: Final = "/run/systemd/resolve/"
 
 
 class Client(NamedTuple):
@@ -76,34 +75,34 @@ class Client(NamedTuple):
     has_network: bool
     is_isolated: bool
     is_application: bool
-    reports_servers: bool = False
+    has_servers: bool = False
+    addresses: Sequence[str] = ()
 
 
 Blocked = Callable[[Client, int, Denial, bool], None]
 """A function of a client, its suspended process, the denial, and whether a reply was expected."""
-Reached = Callable[[int, str], None]
-"""A function of a suspended process, and the address of another's server that it may connect to."""
 
 
-def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
+def install(policy: Policy, rules: Rules, view: str = "") -> bool:
     """Make this process's connections need approval by the command's monitor.
 
-    `view` has the folder of a rehearsal and the rules of this process. Return whether that worked.
+    `rules` are those of this process, and `view` is a rehearsal's folder. Return whether it worked.
     """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
             with _socket_path(policy.root) as path:
                 monitor.connect(path)
-            listener = new_listener(rehearsal.CALLS if view else ())
+            listener = new_listener([*file_modes.CALLS, *(rehearsal.CALLS if view else ())])
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
-        details = [view[0], view[1].writable(), view[1].protected()] if view else []
+        details = [view, rules.writable(), rules.protected()]
         client = Client(
             os.getpid(),
             policy.network,
             policy.is_isolated,
             policy.is_application,
-            policy.reports_servers,
+            policy.has_servers,
+            policy.addresses,
         )
         socket.send_fds(monitor, [json.dumps([client, *details]).encode()], [listener])
         os.close(listener)
@@ -157,16 +156,16 @@ class Monitor:
         root: str,
         blocked: Blocked,
         closed: Collection[tuple[str, int]] = (),
-        reached: Reached = lambda _pid, _resource: None,
     ) -> None:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
         self._client_of: dict[int, Client] = {}
+        self._rules_of: dict[int, Rules] = {}
         self.views: dict[str, rehearsal.PrivateView] = {}
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.PrivateView | None] = {}
         self._blocked = blocked
-        self._reached = reached
+        self._root = root
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
             with _socket_path(root) as path:
@@ -199,34 +198,30 @@ class Monitor:
                     poller.unregister(ready)
                     os.close(ready)
 
-    def _register(
-        self, listener: int, client: list[Any], folder: str = "", *rules: list[str]
-    ) -> None:
+    def _register(self, listener: int, client: list[Any], folder: str, *rules: list[str]) -> None:
         self._client_of[listener] = Client(*client)
+        self._rules_of[listener] = Rules(*rules)
         view = self._view_of[listener] = self.views.get(folder)
         if view is not None:
-            view.rules = Rules(*rules)
+            view.rules = self._rules_of[listener]
 
     def _answer(self, listener: int) -> None:
         request = bytearray(_REQUEST.size)
         fcntl.ioctl(listener, _RECEIVE, request)
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
         view = self._view_of[listener]
-        if call in rehearsal.CALLS:
-            _respond(listener, number, view.answer(pid, call, arguments) if view else None)
+        if call in rehearsal.CALLS or call in file_modes.CALLS:
+            result = view.answer(pid, call, arguments) if view and call in rehearsal.CALLS else None
+            if result is None and call in file_modes.CALLS:
+                is_denied = file_modes.is_forbidden(pid, call, arguments, self._rules_of[listener])
+                result = -errno.EACCES if is_denied else None
+            _respond(listener, number, result)
             return
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         raw = _memory(pid, *(arguments[1:3] if is_connect else arguments[4:6]))
         error = errno.EACCES
         try:
             error = self._judge(listener, pid, arguments[0], raw)
-            # `getaddrinfo` connects UDP sockets only to sort its results.
-            if (
-                not error
-                and self._client_of[listener].reports_servers
-                and (not is_connect or _is_stream(pid, arguments[0]))
-            ):
-                self._report_server(listener, pid, raw)
         finally:
             _respond(listener, number, -error if error else None)
 
@@ -235,10 +230,12 @@ class Monitor:
         client, address = self._client_of[listener], _address(raw)
         if address in self._closed and _shares_network(pid):
             return errno.ECONNREFUSED  # as if nothing listened there
+        if address is not None and _is_named(client, *address):
+            return 0
         if address is None or address[0] == LOOPBACK:
             local = _unix_path(raw) if address is None else address[1]
             if client.is_isolated and local is not None:
-                return self._judge_local(client, pid, descriptor, local)
+                return self._judge_local(client, pid, descriptor, local, _packed(raw))
             return 0
         if client.has_network or (is_private := self._stays_private(pid, descriptor, address[0])):
             return 0
@@ -251,22 +248,24 @@ class Monitor:
             self._blocked(client, pid, denial, is_look_up or _is_stream(pid, descriptor))
         return errno.EACCES
 
-    def _report_server(self, listener: int, pid: int, raw: bytes) -> None:
-        """Report a client's first call to a server on this machine that it has not started."""
-        client = self._client_of[listener]
-        host, local = _address(raw) or (LOOPBACK, _unix_path(raw))
-        if host != LOOPBACK or local is None or local == DNS_PORT:
-            return
-        if isolation.is_foreign_server(client.pid, local):
-            self._client_of[listener] = client._replace(reports_servers=False)
-            self._reached(pid, _resource(local))
+    def _judge_local(
+        self, client: Client, pid: int, descriptor: int, local: int | str, packed: bytes | None
+    ) -> int:
+        def is_private() -> bool:
+            return packed is not None and self._stays_private(pid, descriptor, "::1") is not False
 
-    def _judge_local(self, client: Client, pid: int, descriptor: int, local: int | str) -> int:
-        peer = isolation.foreign_peer(client.pid, local)
+        if isinstance(local, str) and not local.startswith(("/", "\0")):
+            local = os.path.realpath(f"/proc/{pid}/cwd/{local}")
+        is_resolver = local == DNS_PORT or str(local).startswith(_RESOLVER)
+        if is_resolver and client.has_servers:
+            return 0  # many servers connect to it at their start, and it holds no data
+        reach = isolation.Reach(client.pid, self._root, client.addresses)
+        alias = addresses.alias_of(packed)
+        peer = isolation.foreign_peer(reach, local, alias, is_private)
         if peer is None:
             return 0
-        resource = _resource(local)
-        if local == DNS_PORT:
+        resource = local if isinstance(local, str) else addresses.shown(alias or "localhost", local)
+        if is_resolver:
             self._blocked(client, pid, Denial(resource, Peer.NAME_SERVER), True)
         elif _is_stream(pid, descriptor):  # `getaddrinfo` connects UDP sockets to sort its results
             self._blocked(client, pid, Denial(resource, peer), True)
@@ -281,7 +280,7 @@ class Monitor:
         try:
             copy = _copy_of(thread, descriptor)
         except OSError as error:
-            is_node = host.removeprefix("::ffff:").startswith(f"{private_networks.NETWORK}.")
+            is_node = host == "::1" or host.startswith(f"{private_networks.NETWORK}.")
             return None if is_node and error.errno in _DYING else False
         try:
             return addresses.is_private_peer(host, copy, self._network)
@@ -289,8 +288,10 @@ class Monitor:
             os.close(copy)
 
 
-def _resource(local: int | str) -> str:
-    return local if isinstance(local, str) else addresses.shown("localhost", local)
+def _is_named(client: Client, host: str, port: int) -> bool:
+    """Return whether the policy names an address, or a host whose look-up needs it."""
+    is_look_up = port == DNS_PORT and str(DNS_PORT) in client.addresses
+    return is_look_up or f"{host}:{port}" in client.addresses
 
 
 def _copy_of(thread: int, descriptor: int) -> int:
@@ -328,13 +329,6 @@ def _respond(listener: int, number: int, result: int | rehearsal.Opened | None) 
     fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, *fields))
 
 
-def host_of(packed: bytes) -> str:
-    """Return the one spelling of a packed IPv4 or IPv6 address that the monitor compares."""
-    if addresses.is_loopback(packed):
-        return LOOPBACK
-    return socket.inet_ntop(socket.AF_INET if len(packed) == 4 else socket.AF_INET6, packed)
-
-
 def _shares_network(pid: int) -> bool:
     """Return whether a process is in this network namespace, or may be."""
     try:
@@ -364,12 +358,15 @@ def _memory(pid: int, pointer: int, size: int) -> bytes:
 
 def _address(raw: bytes) -> tuple[str, int] | None:
     """Return the host and the port of a socket address, or None unless it is of the internet."""
+    packed = _packed(raw)
+    return None if packed is None else (addresses.host_of(packed), int.from_bytes(raw[2:4]))
+
+
+def _packed(raw: bytes) -> bytes | None:
+    """Return the packed host in a socket address, or None unless it is of the internet."""
     raw = raw.ljust(24, b"\0")
     (family,) = struct.unpack_from("=H", raw)
-    packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
-    if packed is None:
-        return None
-    return host_of(packed), int.from_bytes(raw[2:4])
+    return {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
 
 
 @contextlib.contextmanager
