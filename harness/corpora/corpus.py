@@ -16,12 +16,12 @@ import pathlib
 import re
 import stat
 import time
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
 from fuzzfarm.harness.corpora.seeds import too_big
-from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, PROTECTING
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 _SHA1 = re.compile(r"[0-9a-f]{40}")
@@ -72,6 +72,8 @@ class Corpus:
         """The number of inputs that this run has removed as redundant."""
         self.arrived = 0
         """The number of inputs that other processes have put into the folder during the run."""
+        self.found = collections.defaultdict[str, set[str]](set)
+        """For each subject, the inputs that no run before this one has needed."""
         self._set_aside = set_aside
         self._max_size_bytes = max_size_bytes
         self._names: set[str] = set()
@@ -120,15 +122,32 @@ class Corpus:
             self.inbox.close()
         return adopted
 
-    def judge(self, subject: str, verdicts: Mapping[str, str], damaged: Iterable[str] = ()) -> None:
+    def judge(
+        self,
+        subject: str,
+        verdicts: Mapping[str, str],
+        damaged: Iterable[str] = (),
+        may_leave: Callable[[str], bool] = lambda _: False,
+    ) -> None:
         """Record a worker's verdicts on inputs (by SHA-256), and remove redundant inputs.
 
+        An input that an earlier run has needed counts as redundant only if `may_leave` agrees.
         The files in `damaged` are queued for examination.
         """
         self._foreign.extend(damaged)
-        if verdicts:
+        known = self.claims.verdicts(subject) if verdicts else {}
+        found = self.found[subject]
+        accepted = {}
+        for name, verdict in verdicts.items():
+            if known.get(name) not in PROTECTING:
+                found.add(name)
+            elif verdict == known[name]:
+                continue
+            if verdict != IDLE or name in found or may_leave(name):
+                accepted[name] = verdict
+        if accepted:
             other_subjects = self._subjects - {subject}
-            self.removed += self.claims.judge(subject, verdicts, self._remove, other_subjects)
+            self.removed += self.claims.judge(subject, accepted, self._remove, other_subjects)
 
     def size(self) -> int:
         """Return the number of inputs."""
@@ -218,6 +237,9 @@ class Corpus:
     def _was_dropped(self, name: str, subjects: Collection[str]) -> bool:
         return {self.claims.verdicts(subject).get(name) for subject in subjects} == {IDLE}
 
+    def _was_needed(self, name: str) -> bool:
+        return any(self.claims.verdicts(it).get(name) in PROTECTING for it in self._subjects)
+
     def _note(self, subject: str, verdicts: Mapping[str, str]) -> None:
         """Record the verdicts that are new for a subject. A claim never replaces a measurement."""
         if verdicts:
@@ -227,15 +249,20 @@ class Corpus:
                 for name, verdict in verdicts.items()
                 if name not in known or (verdict == NEEDED and known[name] != NEEDED)
             }
+            self.found[subject].update(
+                name for name in new if new[name] == NEEDED and known.get(name) not in PROTECTING
+            )
             self.claims.write(subject, new)
 
     def _read(self, path: pathlib.Path) -> bytes | Unfit | None:
-        """Return a file's content, or `Unfit` if it is not a valid input, or None if it is gone."""
+        """Return a file's content, or `Unfit` if it is not a valid input, or None to skip it."""
         try:
             status = path.stat()
             if not stat.S_ISREG(status.st_mode):  # reading a named pipe would block forever
                 return Unfit("it is not a regular file")
             if status.st_size > self._max_size_bytes:
+                if self._was_needed(path.name):  # by a version of the check with a higher limit
+                    return None
                 return Unfit(too_big(status.st_size, self._max_size_bytes))
             data = path.read_bytes()
         except FileNotFoundError:

@@ -10,6 +10,7 @@ import dataclasses
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.corpora.baseline import Baseline
+from fuzzfarm.harness.corpora.lineage import Lineage
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult
 
@@ -86,6 +87,7 @@ class History:
     last_find: Discovery | None = None
     """The effort at the latest new crash, branch or state, whichever input has reached it."""
     baseline: Baseline = dataclasses.field(default_factory=Baseline)
+    lineage: Lineage = dataclasses.field(default_factory=Lineage)
     job: str = ""
     code: str = ""
     """The version and the digest of the code that the latest run tested."""
@@ -188,6 +190,7 @@ def merged(first: History, second: History) -> History:
         learned=older.learned.merged(newer.learned),
     )
     if missing:
+        both.lineage = newer.lineage.merged(older.lineage)
         _add_finds(both, older, missing)
     return both
 

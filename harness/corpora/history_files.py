@@ -19,6 +19,7 @@ from fuzzfarm.harness.corpora.history import (
     RunEntry,
     merged,
 )
+from fuzzfarm.harness.corpora.lineage import lineage_from
 from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
 from fuzzfarm.targets.toolkit.contracts import Contract
@@ -87,6 +88,7 @@ def from_record(record: dict[str, Any]) -> History:
         runs=[_entry(values) for values in record.get("runs", [])[-MOST_RUNS:]],
         last_find=None if last_find is None else _point(last_find),
         baseline=baseline_from(record.get("baseline")),
+        lineage=lineage_from(record.get("lineage")),
         job=str(record.get("job", "")),
         code=str(record.get("code", "")),
         files={str(path): str(digest) for path, digest in dict(record.get("files", {})).items()},

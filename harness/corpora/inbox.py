@@ -21,7 +21,7 @@ class Inbox:
 
     def __init__(self, folder: pathlib.Path, run: str) -> None:
         self._folder = folder
-        self._run = run
+        self.run = run
         self._own = folder / run
         self._lock = -1
         self._subject_of: dict[pathlib.Path, str] = {}
@@ -36,7 +36,7 @@ class Inbox:
         # Until it is locked, the folder looks like that of a killed run. If another run sweeps it
         # in that moment, this run takes another name and does not wait.
         for attempt in itertools.count():
-            self._own = self._folder / (f"{self._run}.{attempt}" if attempt else self._run)
+            self._own = self._folder / (f"{self.run}.{attempt}" if attempt else self.run)
             self._folder.mkdir(parents=True, exist_ok=True)
             with contextlib.suppress(FileNotFoundError, FileExistsError):
                 self._own.mkdir(exist_ok=True)

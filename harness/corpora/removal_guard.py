@@ -1,7 +1,8 @@
 """Decides whether a measurement may cost a corpus its inputs.
 
 On a broken commit, nearly every input looks redundant. Runs and `fuzz corpus prune` therefore ask
-`may_remove` before they record that verdict. Pushes, pulls and merges only follow the verdicts.
+`may_remove` before they record that verdict. For an input that an earlier run has needed, runs also
+follow `lineage`. Pushes, pulls and merges only follow the verdicts.
 """
 
 from __future__ import annotations

@@ -12,18 +12,20 @@ import pathlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.corpora import code_changes, history_files
+from fuzzfarm.harness.corpora import code_changes, history_files, tested_commit
 from fuzzfarm.harness.corpora.baseline import Baseline
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
-from fuzzfarm.harness.corpora.corpora import history_path, stored_history
+from fuzzfarm.harness.corpora.corpora import history_path, reader_of, stored_history
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.history import MOST_RUNS, History, RunEntry
+from fuzzfarm.harness.corpora.lineage import Lineage
 from fuzzfarm.harness.corpora.priorities import is_saturated
 from fuzzfarm.harness.corpora.removal_guard import REGAINED, may_remove, recent_edges
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.corpus.corpus_backlog import REPLAY_SHARE
 from fuzzfarm.harness.workers.protocol import feature_files
-from fuzzfarm.harness.workers.protocol.corpus_index import IDLE
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, PROTECTING
+from fuzzfarm.targets.support.user_code import project_root
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.records import Trend
@@ -46,11 +48,15 @@ class JobHistory:
 
     def __init__(self, job: Job, corpus: Corpus) -> None:
         self._job = job
+        self._corpus = corpus
         self._path = history_path(job, corpus)
         self.earlier = stored_history(job, corpus)
         if job.selected.check.is_state_machine:  # nodes and older versions report no states
             self.earlier.states = max(self.earlier.states, 1)
         self._redundant: set[str] = set()
+        self._verdicts: dict[str, str] = {}
+        """The latest admitted verdict of this run on each input."""
+        self._commit = tested_commit.of_run(project_root(), corpus.inbox.run)
 
     @functools.cached_property
     def change(self) -> ChangeNearness:
@@ -89,10 +95,42 @@ class JobHistory:
         if may_remove(self.earlier, edges) and not self._is_first_count():
             held = self._redundant
             self._redundant = set()
-            return {**dict.fromkeys(held, IDLE), **verdicts}
-        self._redundant.difference_update(verdicts)
-        self._redundant.update(name for name, verdict in verdicts.items() if verdict == IDLE)
-        return {name: verdict for name, verdict in verdicts.items() if verdict != IDLE}
+            admitted = {**dict.fromkeys(held, IDLE), **verdicts}
+        else:
+            self._redundant.difference_update(verdicts)
+            self._redundant.update(name for name, verdict in verdicts.items() if verdict == IDLE)
+            admitted = {name: verdict for name, verdict in verdicts.items() if verdict != IDLE}
+        self._verdicts |= admitted
+        return admitted
+
+    def may_leave(self, name: str) -> bool:
+        """Return whether this run may remove a redundant input that an earlier run has needed."""
+        return self._lineage.is_last_chance(name) and self._tests_commit
+
+    @functools.cached_property
+    def _lineage(self) -> Lineage:
+        """The lineage to which this run belongs."""
+        earlier = self.earlier.lineage
+        if earlier.commits and all(map(self._commit.descends_from, earlier.commits)):
+            return earlier
+        return Lineage(self._corpus.inbox.run)
+
+    @functools.cached_property
+    def _tests_commit(self) -> bool:
+        return self._commit.is_exact(code_changes.files_of(self._job))
+
+    def _next_lineage(self) -> Lineage:
+        if not self._commit.name:
+            return Lineage()
+        reader = reader_of(self._job)
+        index = self._corpus.claims.verdicts(reader)
+        kept = [name for name, verdict in index.items() if verdict in PROTECTING]
+        if self._tests_commit:
+            found = self._corpus.found[reader]
+            return self._lineage.after(self._commit.name, self._verdicts, found, kept)
+        # Uncommitted code may never return, and no later commit is known to descend from it.
+        needed = {name: verdict for name, verdict in self._verdicts.items() if verdict != IDLE}
+        return self._lineage.after(self._commit.name, needed, (), kept)
 
     def _is_first_count(self) -> bool:
         """Return whether the earlier runs have all counted branches in another way."""
@@ -111,6 +149,7 @@ class JobHistory:
         whole = dataclasses.replace(
             search.after(earlier),
             runs=[*earlier.runs, entry][-MOST_RUNS:],
+            lineage=self._next_lineage(),
             job=self._job.selected.name,
             code=code_changes.code_of(self._job),
             files=code_changes.files_of(self._job),

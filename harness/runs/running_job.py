@@ -386,9 +386,11 @@ class RunningJob:
 
     def judge(self, verdicts: Mapping[str, str], damaged: Sequence[str] = ()) -> None:
         """Pass the worker's verdicts on stored inputs to the corpus."""
-        if self.history is not None:
+        if self.history is None:
+            self.corpus.judge(self.reader, verdicts, damaged)
+        else:
             verdicts = self.history.admit(verdicts, self.totals.certain_edges)
-        self.corpus.judge(self.reader, verdicts, damaged)
+            self.corpus.judge(self.reader, verdicts, damaged, self.history.may_leave)
 
     def reap(self, ended: bool) -> Death | None:
         """Handle the end of the worker or its fork, and return the crash if there was one.

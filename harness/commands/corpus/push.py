@@ -31,19 +31,24 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
       fuzz corpus push s3://bucket/corpus  # upload to a bucket
 
     REMOTE is a folder or s3://BUCKET/PREFIX. New inputs and the history of each job are uploaded,
-    and the inputs that runs have found redundant are removed. Several machines can push at once.
+    and the redundant inputs that have left the local corpus are removed. Several machines can push
+    at once.
 
     Access to a bucket is configured with AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
     and AWS_REGION.
     """
-    from fuzzfarm.harness.corpora.archive.push import Push
+    from fuzzfarm.harness.corpora.archive.push import Push, require_local_inputs
     from fuzzfarm.harness.corpora.archive.remote import open_place
 
     store = find_home(home or default_root())
     remote = open_place(place)
+    if prune:
+        require_local_inputs(store)
     pushed = Push(store, remote, prune=prune).run()
     for problem in pushed.problems:
         click.echo(f"{problem}; the pack was left unchanged", err=True)
+    for name in pushed.set_aside:
+        click.echo(f"{remote.label}: a damaged pack was renamed to {name}", err=True)
     if pushed.left_out:
         click.echo(
             f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True

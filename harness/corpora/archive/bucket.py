@@ -125,6 +125,15 @@ class Bucket:
             except self._errors as error:
                 raise self._unreachable(error) from error
 
+    def rename(self, name: str, new_name: str) -> None:
+        """Have the server copy an object, and then remove the original."""
+        try:
+            self._library.rename(self._store, name, new_name)
+        except self._missing as error:
+            raise GoneError(name) from error
+        except self._errors as error:
+            raise self._unreachable(error) from error
+
     def _unreachable(self, error: Exception) -> UnreachableError:
         """Convert an obstore error to one line, without the URLs and internal state in its text."""
         return UnreachableError(f"{self.label}: {self._reason(str(error))}; server: {self._server}")

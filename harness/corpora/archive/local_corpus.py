@@ -26,7 +26,7 @@ from fuzzfarm.harness.corpora.corpus_claims import OLD_COUNT, Claims
 from fuzzfarm.harness.corpora.seeds import too_big
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
-from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, CorpusIndex
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, PROTECTING, CorpusIndex
 from fuzzfarm.targets.support.secrets import masking
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
@@ -151,8 +151,8 @@ def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
 class CorpusImporter:
     """An importer of inputs and their verdicts into a state directory. Call `close` at the end.
 
-    Local measurements take precedence over imported ones. An input that was measured and removed
-    locally is not restored.
+    Local measurements take precedence over imported ones, unless they call an input redundant that
+    the other machine needs. That machine may have tested other code.
     """
 
     def __init__(self, home: Home) -> None:
@@ -176,7 +176,8 @@ class CorpusImporter:
     def take(self, item: PackedInput) -> None:
         """Store an input unless it is known, and merge its verdicts. Its hash must be verified."""
         known = self.has(item.key, item.name)
-        if item.data is not None and not known:
+        is_needed = not set(item.verdicts.values()).isdisjoint(PROTECTING)
+        if item.data is not None and (is_needed or not known):
             path = folder(self._home, item.key) / item.name
             if keep(path, item.data, item.time_s):
                 self.new += 1
@@ -186,7 +187,8 @@ class CorpusImporter:
             pending = self._new_verdicts.setdefault(item.key, {}).setdefault(index, {})
             own = self._indexes[item.key].get(index, {}).get(item.name)
             least = pending.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
-            if not own and WEIGHT[letter] > WEIGHT[least]:
+            is_open = not own or (own == IDLE and letter in PROTECTING)
+            if is_open and WEIGHT[letter] > WEIGHT[least]:
                 pending[item.name] = letter
 
     def close(self) -> None:

@@ -58,16 +58,16 @@ class Pulled:
 def pull(home: Home, remotes: Sequence[Remote], report: Callable[[Pulled], None]) -> Pulled:
     """Pull from each remote until one has a complete corpus, and call `report` with each result.
 
-    If no remote is complete, return the best result, with the new inputs of all remotes added up.
+    If each remote is incomplete or empty, return the best result, with the new inputs of all.
     """
     tried: list[Pulled] = []
     for place in remotes:
         result = _Pull(home, place).run()
         report(result)
-        if result.whole:
+        if result.whole and result.restored:
             return result
         tried.append(result)
-    best = max(tried, key=lambda result: (result.found, result.restored))
+    best = max(tried, key=lambda result: (result.found, result.restored, not result.whole))
     return dataclasses.replace(best, new=sum(result.new for result in tried))
 
 
@@ -167,6 +167,6 @@ class _Pull:
         damaged = {
             name for name, error in self._problems.items() if not isinstance(error, LaterError)
         }
-        new = {name for name in self._done if name not in self._known}
+        new = {name for name in self._done if not self._known.get(name)}
         imported_packs.note(self._home, sorted(new - self._problems.keys()))
         imported_packs.note(self._home, sorted(damaged), whole=False)

@@ -28,7 +28,8 @@ from fuzzfarm.harness.corpora.archive.pack import (
 from fuzzfarm.harness.corpora.archive.remote import Remote
 from fuzzfarm.harness.corpora.archive.remote_contents import RemoteContents, describe_problems
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
+from fuzzfarm.harness.workers.protocol.corpus_index import PROTECTING
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 
 ROUNDS: Final = 20
@@ -58,6 +59,8 @@ class Pushed:
     problems: tuple[str, ...]
     withheld: int = 0
     """The number of local inputs that were not uploaded because they contain a secret."""
+    set_aside: tuple[str, ...] = ()
+    """The new names of the packs that a pull and this push have both found damaged."""
 
 
 class Push:
@@ -81,6 +84,7 @@ class Push:
         A concurrent writer may have removed a pack that this push relied on.
         """
         held = self._held
+        set_aside = self._set_damaged_packs_aside()
         before = set[Input]()
         seen = None
         for _ in range(ROUNDS):
@@ -102,18 +106,22 @@ class Push:
             left_out=len(self._left_out),
             problems=describe_problems(held.place, held.problems),
             withheld=len(self._withheld),
+            set_aside=set_aside,
         )
+
+    def _set_damaged_packs_aside(self) -> tuple[str, ...]:
+        """Return the new names of the packs. Their readable inputs are then uploaded again."""
+        suspects = {name for name, whole in imported_packs.read(self._home).items() if not whole}
+        if not suspects:
+            return ()
+        self._held.look()
+        names = sorted(suspects & self._held.packs.keys())
+        return tuple(filter(None, map(self._held.set_aside_if_damaged, names)))
 
     def _round(self) -> None:
         held = self._held
         known = imported_packs.read(self._home)
-        # The readable part of a damaged pack was imported, and is uploaded again.
-        stale = {name for name in held.packs if known.get(name) is False}
-        relied = {
-            name: index
-            for name, index in held.indexes.items()
-            if name in held.packs and name not in stale
-        }
+        relied = {name: index for name, index in held.indexes.items() if name in held.packs}
         verdicts = joined(relied.values())
         new = [held.add(pack, index) for pack, index in packed(self._missing(relied, verdicts))]
         imported_packs.note(self._home, new)
@@ -126,10 +134,11 @@ class Push:
         small = {name for name in relied if held.packs[name] < SMALL_BYTES}
         if len(small) > MOST_SMALL:
             rewritten |= small
+        replaced = set[str]()
         if rewritten:
             staying = _all(held.indexes[name] for name in (*relied, *new)) - dropped.keys()
-            stale |= self._rewrite(sorted(rewritten), verdicts, staying)
-        held.settle(stale)
+            replaced = self._rewrite(sorted(rewritten), verdicts, staying)
+        held.settle(replaced)
 
     def _dropped(self, imported: set[Input], others: Verdicts) -> dict[Input, dict[str, str]]:
         """Return the imported inputs that leave the remote, with their local verdicts.
@@ -141,7 +150,8 @@ class Push:
         indexes = {key: local_corpus.read_indexes(self._home, key) for key in keys}
         dropped = {}
         for key, name in imported:
-            if name in files[key] or NEEDED in others.get(key, {}).get(name, {}).values():
+            theirs = others.get(key, {}).get(name, {}).values()
+            if name in files[key] or any(letter in PROTECTING for letter in theirs):
                 continue
             letters = local_corpus.letters(indexes[key], name)
             if self._prune or tombstones.is_redundant(letters):
@@ -222,6 +232,16 @@ class Push:
             elif (key, name) not in given:
                 yield item
         yield from tombstones.recent(it for it in removed if tombstones.is_redundant(it.verdicts))
+
+
+def require_local_inputs(home: Home) -> None:
+    """Raise FarmError if a state directory has lost all the inputs that it has pulled or pushed."""
+    has_inputs = any(local_corpus.files(home, key) for key in local_corpus.keys(home))
+    if imported_packs.read(home) and not has_inputs:
+        raise FarmError(
+            f"{home.root} has no inputs left, so --prune would empty the remote: restore them with "
+            "`fuzz corpus pull`, or delete the remote yourself"
+        )
 
 
 def joined(indexes: Iterable[Index]) -> Verdicts:

@@ -38,6 +38,9 @@ class Remote(Protocol):
     def remove(self, names: Iterable[str]) -> None:
         """Remove objects, and ignore those that do not exist."""
 
+    def rename(self, name: str, new_name: str) -> None:
+        """Give an object another name. Raise GoneError if it does not exist."""
+
 
 class Folder:
     """A remote in a local folder, which is created when the first object is written."""
@@ -83,6 +86,15 @@ class Folder:
         try:
             for name in names:
                 (self._path / name).unlink(missing_ok=True)
+        except OSError as error:
+            raise self._unreachable(error) from error
+
+    def rename(self, name: str, new_name: str) -> None:
+        """Rename a file."""
+        try:
+            (self._path / name).rename(self._path / new_name)
+        except FileNotFoundError as error:
+            raise GoneError(name) from error
         except OSError as error:
             raise self._unreachable(error) from error
 

@@ -26,7 +26,9 @@ from fuzzfarm.harness.corpora.archive.pack import (
     DamagedError,
     Index,
     Key,
+    LaterError,
     index_end,
+    items_of,
     read_index,
 )
 from fuzzfarm.harness.corpora.archive.remote import Remote
@@ -34,6 +36,7 @@ from fuzzfarm.harness.corpora.archive.remote import Remote
 PACK: Final = ".pack"
 INDEX: Final = ".index"
 TALLY: Final = ".tally"
+DAMAGED: Final = ".damaged"
 TALLY_BYTES: Final = 1 << 20
 """The maximum size of a tally. Larger files are ignored."""
 Counts = Mapping[Key, int]
@@ -121,6 +124,23 @@ class RemoteContents:
         if self.packs[name] > MOST_BYTES:
             raise DamagedError("it exceeds the maximum size of a pack")
         return self.place.read(f"{name}{PACK}")
+
+    def set_aside_if_damaged(self, name: str) -> str:
+        """Read a pack again, and rename it if it is damaged. Return its new name, or else ""."""
+        with contextlib.suppress(GoneError):
+            try:
+                pack = self.read(name)
+                for _ in items_of(pack, read_index(pack)):
+                    pass
+            except LaterError:
+                return ""
+            except DamagedError:
+                new_name = f"{name}{PACK}.{secrets.token_hex(4)}{DAMAGED}"
+                self.place.rename(f"{name}{PACK}", new_name)
+                del self.packs[name]
+                self.problems.pop(name, None)
+                return new_name
+        return ""
 
     def add(self, pack: bytes, index: Index) -> str:
         """Write a new pack and its index, and return the pack's name."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.harness.corpora.archive.pack import ELSEWHERE, Index, Key, PackedInput
-from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, PROTECTING
 
 KEPT_S: Final = 30 * 86400
 MOST: Final = 10_000
@@ -21,7 +21,7 @@ MOST: Final = 10_000
 def is_redundant(letters: Mapping[str, str]) -> bool:
     """Return whether a subject has measured an input with these verdicts, and none needs it."""
     found = set(letters.values())
-    return IDLE in found and found.isdisjoint((NEEDED, SPENT))
+    return IDLE in found and found.isdisjoint(PROTECTING)
 
 
 def times(indexes: Iterable[Index]) -> dict[tuple[Key, str], int]:
@@ -37,7 +37,7 @@ def times(indexes: Iterable[Index]) -> dict[tuple[Key, str], int]:
 
 def covers(tombstone: Mapping[str, str], local: Mapping[str, str]) -> bool:
     """Return whether each subject that needs a local copy has dropped the input in the remote."""
-    needing = (index for index, letter in local.items() if letter in (NEEDED, SPENT))
+    needing = (index for index, letter in local.items() if letter in PROTECTING)
     return is_redundant(tombstone) and all(tombstone.get(index) == IDLE for index in needing)
 
 

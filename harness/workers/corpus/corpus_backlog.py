@@ -327,7 +327,7 @@ class Backlog:
             self._retried.discard(item.name)
         if verdict == IDLE and self._are_few:
             verdict = NEEDED
-        if self.measures and not item.is_seed and not (item.needed and verdict == NEEDED):
+        if self.measures and not item.is_seed:
             self._verdicts[item.name] = verdict
         if len(self._verdicts) >= FIRST:  # one message for a whole corpus might be too long
             self.send()

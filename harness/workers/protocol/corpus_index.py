@@ -28,6 +28,8 @@ SPENT: Final = "!"
 Either the input fails after reaching new coverage, or its coverage is unknown because no code of
 the subject is instrumented.
 """
+PROTECTING: Final = (NEEDED, SPENT)
+"""The verdicts that one measurement cannot turn into `IDLE`."""
 SHARED: Final = ".shared"
 """The file next to the indexes of a corpus that receives inputs from other nodes for review."""
 
