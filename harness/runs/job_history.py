@@ -124,7 +124,7 @@ class JobHistory:
             return Lineage()
         reader = reader_of(self._job)
         index = self._corpus.claims.verdicts(reader)
-        kept = [name for name, verdict in index.items() if verdict in PROTECTING]
+        kept = [it.name for it in self._corpus.folder.glob("*") if index.get(it.name) in PROTECTING]
         if self._tests_commit:
             found = self._corpus.found[reader]
             return self._lineage.after(self._commit.name, self._verdicts, found, kept)

@@ -16,7 +16,7 @@ from fuzzfarm.harness.support.home import default_root, open_home
 if TYPE_CHECKING:
     from fuzzfarm.harness.corpora.archive.pull import Pulled
 
-FIRST = "Accept an empty REMOTE. Use this until a push has uploaded an input."
+FIRST = "Accept an empty REMOTE. Use this before the first push."
 
 
 @click.command("pull")
@@ -35,8 +35,8 @@ def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as
     REMOTE is a folder or s3://BUCKET/PREFIX that `fuzz corpus push` has written to. Further remotes
     are fallbacks: they are tried in order until one has a complete corpus.
 
-    Exits with code 4 if the corpus is missing, empty, smaller than at the last push or damaged in
-    every remote. All readable inputs are still restored.
+    Exits with code 4 if the corpus is missing, has shrunk or is damaged in every remote. All
+    readable inputs are still restored.
     """
     from fuzzfarm.harness.corpora.archive.pull import pull
     from fuzzfarm.harness.corpora.archive.remote import open_place
@@ -51,9 +51,8 @@ def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as
             click.echo(f"{result.place} has no corpus", err=True)
 
     result = pull(store, opened, report)
-    is_empty = not (result.expected or result.problems)
-    is_accepted = first if is_empty else result.whole
-    code = 0 if is_accepted else SHRUNK
+    nothing_yet = first and not result.found and not result.problems
+    code = 0 if result.whole or nothing_yet else SHRUNK
     if as_json:
         record = dataclasses.asdict(result)
         click.echo(json.dumps({**record, "exit_code": code}, indent=2))
@@ -68,10 +67,10 @@ def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as
 
 def _failure_message(result: Pulled) -> str:
     """Return the message that explains which inputs are missing and what to do about it."""
-    if not result.expected:
+    if not result.found:
         return (
             "no corpus was restored: add a fallback remote as a further argument, or pass "
-            "--first if no input has been pushed yet"
+            "--first if nothing has been pushed yet"
         )
     return (
         f"{result.place}: only {result.restored:,} of {result.expected:,} inputs were restored "

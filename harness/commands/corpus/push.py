@@ -39,16 +39,16 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
     """
     from fuzzfarm.harness.corpora.archive.push import Push, require_local_inputs
     from fuzzfarm.harness.corpora.archive.remote import open_place
+    from fuzzfarm.targets.support.project import find_project
 
+    find_project(pathlib.Path.cwd())  # unreadable settings might name further secrets
     store = find_home(home or default_root())
     remote = open_place(place)
     if prune:
         require_local_inputs(store)
     pushed = Push(store, remote, prune=prune).run()
     for problem in pushed.problems:
-        click.echo(f"{problem}; the pack was left unchanged", err=True)
-    for name in pushed.set_aside:
-        click.echo(f"{remote.label}: a damaged pack was renamed to {name}", err=True)
+        click.echo(problem, err=True)
     if pushed.left_out:
         click.echo(
             f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True

@@ -41,7 +41,7 @@ class Pulled:
 
     place: str
     found: bool = False
-    """Whether the remote had a corpus, even an empty one."""
+    """Whether the remote had a corpus. One that has only ever had histories counts."""
     expected: int = 0
     restored: int = 0
     new: int = 0
@@ -58,16 +58,16 @@ class Pulled:
 def pull(home: Home, remotes: Sequence[Remote], report: Callable[[Pulled], None]) -> Pulled:
     """Pull from each remote until one has a complete corpus, and call `report` with each result.
 
-    If each remote is incomplete or empty, return the best result, with the new inputs of all.
+    If no remote is complete, return the best result, with the new inputs of all remotes added up.
     """
     tried: list[Pulled] = []
     for place in remotes:
         result = _Pull(home, place).run()
         report(result)
-        if result.whole and result.restored:
+        if result.whole:
             return result
         tried.append(result)
-    best = max(tried, key=lambda result: (result.found, result.restored, not result.whole))
+    best = max(tried, key=lambda result: (result.found, result.restored))
     return dataclasses.replace(best, new=sum(result.new for result in tried))
 
 
@@ -97,9 +97,11 @@ class _Pull:
         self._intake.close()
         self._note()
         shrunk = self._shrunk()
+        has_had_inputs = bool(self._tally and self._tally.inputs)
+        is_emptied = has_had_inputs and not (self._named or shrunk)
         return Pulled(
             self._held.place.label,
-            found=bool(self._held.packs or self._tally),
+            found=bool(self._held.packs or self._tally) and not is_emptied,
             expected=len(self._named) + shrunk,
             restored=len(self._restored),
             new=self._intake.new,

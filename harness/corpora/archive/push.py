@@ -59,8 +59,6 @@ class Pushed:
     problems: tuple[str, ...]
     withheld: int = 0
     """The number of local inputs that were not uploaded because they contain a secret."""
-    set_aside: tuple[str, ...] = ()
-    """The new names of the packs that a pull and this push have both found damaged."""
 
 
 class Push:
@@ -99,24 +97,27 @@ class Push:
         histories.push(self._home, held.place, held.objects)
         measurements.push(self._home, held.place, held.objects)
         now = _all(held.indexes[name] for name in held.packs if name in held.indexes)
+        unchanged = {name: f"{why}; it was left unchanged" for name, why in held.problems.items()}
         return Pushed(
             there=len(now),
             sent=len(self._sent - before),
             removed=len(before - now),
             left_out=len(self._left_out),
-            problems=describe_problems(held.place, held.problems),
+            problems=describe_problems(held.place, {**unchanged, **set_aside}),
             withheld=len(self._withheld),
-            set_aside=set_aside,
         )
 
-    def _set_damaged_packs_aside(self) -> tuple[str, ...]:
-        """Return the new names of the packs. Their readable inputs are then uploaded again."""
+    def _set_damaged_packs_aside(self) -> dict[str, str]:
+        """Return a message for each of these packs. Their readable inputs are uploaded again."""
         suspects = {name for name, whole in imported_packs.read(self._home).items() if not whole}
         if not suspects:
-            return ()
+            return {}
         self._held.look()
-        names = sorted(suspects & self._held.packs.keys())
-        return tuple(filter(None, map(self._held.set_aside_if_damaged, names)))
+        messages = {}
+        for name in sorted(suspects & self._held.packs.keys()):
+            if new_name := self._held.set_aside_if_damaged(name):
+                messages[name] = f"it is still damaged, and was renamed to {new_name}"
+        return messages
 
     def _round(self) -> None:
         held = self._held

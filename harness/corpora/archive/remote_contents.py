@@ -157,6 +157,8 @@ class RemoteContents:
         present = {name: index for name, index in self.indexes.items() if name in self.packs}
         now = count(index for name, index in present.items() if name not in names)
         before = self.tally
+        if before is not None and not now:  # the zeros show that the remote has been emptied
+            now = dict.fromkeys(before.inputs, 0)
         old: list[str] = []
         if before is None or before.inputs != now:
             old = [name for name in self.objects if name.endswith(TALLY)]

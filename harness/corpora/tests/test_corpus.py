@@ -231,6 +231,32 @@ def test_an_input_stays_until_each_running_subject_has_measured_it(tmp_path: Pat
     assert names(store) == set()
 
 
+@pytest.mark.parametrize("earlier", [NEEDED, SPENT])
+def test_one_verdict_does_not_remove_what_an_earlier_run_needed(
+    store: Corpus, tmp_path: Path, earlier: str
+) -> None:
+    (name,) = fill(store, [b"old"], "mine")
+    store.judge("mine", {name: earlier})
+    later = corpus_at(tmp_path, "later")
+    later.prepare(["mine"])
+    fill(later, [b"old"], "mine")  # finding it again does not make it this run's
+    later.judge("mine", {name: NEEDED})
+    later.judge("mine", {name: IDLE})
+    assert (names(later), later.claims.verdicts("mine")) == ({name}, {name: NEEDED})
+    later.judge("mine", {name: IDLE}, may_leave=lambda _: True)
+    assert names(later) == set()
+
+
+def test_a_needed_input_outlasts_a_lower_size_limit(store: Corpus) -> None:
+    name = sha256(bytes(101))
+    (store.folder / name).write_bytes(bytes(101))
+    store.claims.write("mine", {name: NEEDED})
+    store.prepare(["mine"])
+    store.judge("mine", {}, damaged=[name])
+    assert store.adopt(["mine"], settled=True).problems == ()
+    assert names(store) == {name}
+
+
 def test_a_failing_input_stays(store: Corpus) -> None:
     """The input is not run again, and subjects that gain no coverage from it do not remove it."""
     (name,) = fill(store, [b"fails"], "mine")

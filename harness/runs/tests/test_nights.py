@@ -1,17 +1,20 @@
 """Real runs that build on the history and the corpus of earlier ones."""
 
 import hashlib
+import re
 
 import pytest
 from hypothesis.database import choices_to_bytes
 
 from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.corpora.lineage import REDUNDANT_RUNS
 from fuzzfarm.harness.corpora.tests.histories import entry, history_of
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
-from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED, CorpusIndex
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, NEEDED, CorpusIndex
 from fuzzfarm.targets.frontends.pytest.stored import stored
+from fuzzfarm.targets.support import git
 
 pytestmark = pytest.mark.integration
 
@@ -32,13 +35,16 @@ LOOPS = "def run(way, count):\n" + "".join(
 
 
 def stock(farm, contents):
-    """Add needed inputs to the only corpus, and return its folder."""
+    """Replace the inputs of the only corpus with unmeasured ones, and return its folder."""
     (index,) = farm.home.glob("corpus/*/.claims/*/[!.]*")
     folder = index.parents[2] / index.parent.name
+    index.write_bytes(b"")
+    for path in folder.iterdir():
+        path.unlink()
     for data in contents:
         name = hashlib.sha256(data).hexdigest()
         (folder / name).write_bytes(data)
-        CorpusIndex(index).write({name: NEEDED})
+        CorpusIndex(index).write({name: CLAIMED})
     return folder
 
 
@@ -75,6 +81,27 @@ def test_the_corpus_and_the_history_outlast_a_broken_commit(tmp_path):
     ]
 
 
+def test_the_inputs_for_deleted_code_leave_after_several_runs(tmp_path):
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"one": Example(READER)}))
+    (source,) = (path for path in farm.project.rglob("*.py") if BRANCHES in path.read_text())
+    identity = ("-c", "user.name=t", "-c", "user.email=t@example.invalid")
+
+    def night():
+        git.output(farm.project, "add", "*.py")
+        git.output(farm.project, *identity, "commit", "--allow-empty", "-m", "Change")
+        assert farm.fuzz("run", "one", "--executions", "300").code == 0
+        return {path.read_bytes() for path in farm.home.glob("corpus/one/[!.]*/*")}
+
+    git.output(farm.project, "init")
+    night()
+    stock(farm, [bytes([way]) for way in range(WAYS)])
+    both = {b"A", b"B"}
+    assert both <= night()
+    source.write_text(re.sub(r"data\[:1] == b'[AB]'", "False", source.read_text()))
+    kept = [both <= night() for _ in range(REDUNDANT_RUNS)]
+    assert kept == [*[True] * (REDUNDANT_RUNS - 1), False]
+
+
 @pytest.mark.core
 def test_a_saturated_job_yields_its_cores(tmp_path):
     examples = {"old": Example(READER), "young": Example(READER)}
@@ -94,7 +121,7 @@ def test_a_saturated_job_yields_its_cores(tmp_path):
     assert (ends["old:read@own"], ends["young:read@own#2"]) == (3, 1)
 
 
-def test_a_suite_drops_redundant_test_cases_and_those_of_deleted_tests(tmp_path):
+def test_a_suite_drops_redundant_test_cases_but_not_those_of_another_branch(tmp_path):
     farm = Farm(tmp_path / "home", tmp_path / "project")
     farm.project.mkdir()
     for name, text in {"pyproject.toml": "", "loops.py": LOOPS, "test_loops.py": SUITE}.items():
@@ -103,6 +130,8 @@ def test_a_suite_drops_redundant_test_cases_and_those_of_deleted_tests(tmp_path)
     choices = [choices_to_bytes((way, count)) for way in range(WAYS) for count in range(1, 6)]
     deleted = stored("test_loops.py::test_deleted", choices[0])
     folder = stock(farm, [deleted, *(stored("test_loops.py::test_loops", it) for it in choices)])
+    (index,) = farm.home.glob("corpus/*/.claims/*/[!.]*")
+    CorpusIndex(index).write({hashlib.sha256(deleted).hexdigest(): NEEDED})
 
     def is_pruned():
         return len([*folder.iterdir()]) <= 30 * 5 + 20  # only 30 ways have a loop
@@ -110,7 +139,7 @@ def test_a_suite_drops_redundant_test_cases_and_those_of_deleted_tests(tmp_path)
     farm.hunt("run", "test_loops.py", "--jobs", "1", "--minutes", "4", until=is_pruned)
     assert is_pruned()
     left = {path.read_bytes() for path in folder.iterdir()}
-    assert deleted not in left
+    assert deleted in left
     for way in range(30):
         cases = (choices_to_bytes((way, count)) for count in range(1, 6))
         assert left & {stored("test_loops.py::test_loops", case) for case in cases}

@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import sys
 import tracemalloc
 import zlib
@@ -177,6 +178,7 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
     stock(home, TOTAL, some(20, 2), redis=NEEDED)
     pushed(home, place)
     damage(first, way)
+    damaged = first.read_bytes()
     new = open_home(place.parent / "new")
     code = exit_status.run(fuzz, ["corpus", "pull", str(place), "--home", str(new.root), "--json"])
     printed = capsys.readouterr()
@@ -194,6 +196,47 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
     pushed(new, place)
     assert pulled(open_home(place.parent / "later"), place).whole == (way != "of a later version")
     assert first.exists() == (way == "of a later version")
+    (kept,) = place.glob(f"{first.name}*")
+    assert kept.read_bytes() == damaged
+
+
+def test_a_pack_that_is_whole_again_stays(home: Home, place: pathlib.Path) -> None:
+    stock(home, PARSE, some(10, 1), redis=NEEDED)
+    pushed(home, place)
+    (only,) = packs(place)
+    whole = only.read_bytes()
+    only.write_bytes(whole[:40])
+    night = open_home(place.parent / "night")
+    assert not pulled(night, place).whole
+    only.write_bytes(whole)
+    assert pushed(night, place, prune=True) == Pushed(10, 0, 0, 0, ())
+    assert pulled(night, place).new == 10
+    assert imported_packs.read(night) == {only.stem: True}
+
+
+def test_prune_does_not_pass_on_the_loss_of_the_local_corpus(
+    home: Home, place: pathlib.Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    stock(home, PARSE, some(10, 1), redis=NEEDED)
+    pushed(home, place)
+    shutil.rmtree(local_corpus.folder(home, PARSE))
+    options = [str(place), "--home", str(home.root)]
+    assert exit_status.run(fuzz, ["corpus", "push", "--prune", *options]) == 2
+    assert "would empty the remote" in capsys.readouterr().err
+    assert pulled(home, place).new == 10
+
+
+def test_an_emptied_remote_is_reported(home: Home, place: pathlib.Path) -> None:
+    stock(home, PARSE, some(10, 1), redis=NEEDED)
+    pushed(home, place)
+    pushed(home, spare := place.with_name("spare"))
+    shutil.rmtree(local_corpus.folder(home, PARSE))
+    assert pushed(home, place, prune=True).there == 0
+    command = ["corpus", "pull", "--home", str(home.root), str(place)]
+    assert exit_status.run(fuzz, command) == 4
+    assert exit_status.run(fuzz, [*command, "--first"]) == 0
+    assert exit_status.run(fuzz, [*command, str(spare)]) == 0
+    assert len(everything(home)[PARSE]) == 10
 
 
 def hostile(**changes: object) -> bytes:

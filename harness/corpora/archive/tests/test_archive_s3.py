@@ -146,6 +146,23 @@ def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib
 
 @pytest.mark.integration
 @pytest.mark.core
+def test_a_damaged_pack_is_set_aside_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
+    first, night = open_home(tmp_path / "first"), open_home(tmp_path / "night")
+    stock(first, PARSE, some(10, 1))
+
+    def corpus(verb: str, home: pathlib.Path) -> int:
+        return exit_status.run(fuzz, ["corpus", verb, "s3://corpora/x", "--home", str(home)])
+
+    assert corpus("push", first.root) == 0
+    bucket = Bucket("s3://corpora/x")
+    (name,) = (name for name in bucket.sizes() if name.endswith(".pack"))
+    bucket.write(name, cut := bucket.read(name)[:40])
+    assert (corpus("pull", night.root), corpus("push", night.root)) == (4, 0)
+    (kept,) = (other for other in bucket.sizes() if other.startswith(name))
+    assert kept.endswith(".damaged")
+    assert bucket.read(kept) == cut
+
+
 def test_packs_are_merged_in_a_bucket(basic_server: None, tmp_path: pathlib.Path) -> None:
     """Replaced packs are deleted even without bulk deletion, and no input is lost."""
     home = open_home(tmp_path / "home")

@@ -50,8 +50,21 @@ def test_a_redundant_input_leaves_and_no_other_machine_brings_it_back(remote):
     assert pushed(night, remote).removed == 1
     assert pushed(laptop, remote).sent == 0
     later = machine(remote, "later")
-    merge.merge(later, laptop)
     assert inputs(later) == {b"kept"}
+    merge.merge(later, laptop)
+    assert pushed(later, remote).sent == 0
+
+
+@pytest.mark.parametrize("way", ["pull", "merge"])
+def test_an_input_that_was_redundant_here_returns_if_another_machine_needs_it(remote, way):
+    old_branch = open_home(remote.with_name("old-branch"))
+    drop(old_branch, b"dropped")
+    if way == "merge":
+        merge.merge(old_branch, machine(remote, "main"))
+    else:
+        pulled(old_branch, remote)
+    assert pushed(old_branch, remote).removed == 0
+    assert inputs(old_branch) == {b"kept", b"dropped"}
 
 
 @pytest.mark.parametrize("is_first", [True, False])
