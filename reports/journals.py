@@ -8,7 +8,7 @@ import pathlib
 import re
 from collections.abc import Callable
 
-from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.event_log import NAME, lines_of
 from fuzzfarm.harness.events.events import Envelope, from_json
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.fold import LoggedRun, fold
@@ -32,8 +32,7 @@ def read(home: Home, name: str | None) -> LoggedRun:
     if not found[chosen].is_file():  # opening a named pipe would block
         raise FarmError(f"{found[chosen]} cannot be read: it is not a regular file")
     try:
-        with found[chosen].open("rb") as lines:
-            return fold(chosen, lines)
+        return fold(chosen, lines_of(found[chosen]))
     except OSError as error:
         raise FarmError(f"{found[chosen]} cannot be read: {error.strerror}") from error
 
@@ -47,12 +46,11 @@ def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
     """Return the lines of an event log, with most of the frequent events replaced by `b""`.
 
     All `InputKept` events are dropped. Each job keeps at most `points` progress events, including
-    its last one. Raise OSError if the log is unreadable.
+    its last one. Raise OSError if the log is unreadable, and FarmError if it exceeds a limit.
     """
     if not journal.is_file():  # opening a named pipe would block
         raise OSError(0, "it is not a regular file")
-    with journal.open("rb") as file:
-        lines = file.readlines()
+    lines = list(lines_of(journal))
     kept, reports = lines.copy(), collections.defaultdict(list)
     for at, line in enumerate(lines):
         if line.endswith(b"}\n") and (found := _FREQUENT.search(line, 0, 2000)):
@@ -88,10 +86,9 @@ def _began_s(journal: pathlib.Path) -> float:
     if not journal.is_file():
         return 0.0
     try:
-        with journal.open("rb") as lines:
-            return float(from_json(lines.readline().decode("utf-8")).time_s)
+        return float(from_json(next(lines_of(journal), b"").decode("utf-8")).time_s)
     # The report itself describes the damage.
-    except (OSError, ValueError, TypeError, RecursionError):
+    except (OSError, ValueError, TypeError, FarmError):
         return journal.stat().st_mtime
 
 

@@ -15,7 +15,7 @@ from fuzzfarm.harness.commands.options import help_texts
 from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
 from fuzzfarm.harness.commands.options.sandbox_option import no_sandbox
 from fuzzfarm.harness.commands.output import sinks
-from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.event_log import NAME, lines_of
 from fuzzfarm.harness.events.events import DifferenceFound, from_json
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.revisions.diff import examples, intentions
@@ -123,7 +123,7 @@ def _reported(home: Home, name: str) -> DifferenceFound:
     """Return a difference from the latest run that has shown it. Raise FarmError if none has."""
     mark = f'"difference": "diff-{name.removeprefix("diff-")}"'
     for log in sorted(home.runs.glob(f"*/{NAME}"), reverse=True):
-        for line in log.read_text(encoding="utf-8", errors="replace").splitlines():
+        for line in (raw.decode("utf-8", "replace") for raw in lines_of(log)):
             if mark in line and isinstance(event := from_json(line).event, DifferenceFound):
                 return event
     raise FarmError(

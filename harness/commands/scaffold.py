@@ -13,7 +13,7 @@ import tomllib
 
 from fuzzfarm.targets.discovery.registry import FARM, Registry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.project import content_of, find_project
 from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
 
 NAME = re.compile(r"[a-z][a-z0-9_]*")
@@ -118,9 +118,9 @@ def register(file: pathlib.Path, module: str) -> str | None:
     A missing `[tool.fuzzfarm]` table is appended. An existing table is never edited; the function
     then returns the line that the user has to add.
     """
+    table = content_of(file).get("tool", {}).get("fuzzfarm") if file.exists() else None
     data = file.read_bytes() if file.exists() else b""
     text = text_of(data)
-    table = tomllib.loads(text).get("tool", {}).get("fuzzfarm")
     named = table.get("targets", []) if table is not None else []
     if module in named:
         return None

@@ -25,12 +25,12 @@ def screened(corpus: Corpus, adopted: Adopted) -> Adopted:
     removed: dict[str, str] = {}
     for sha256, _ in adopted.kept if masker else ():
         with contextlib.suppress(FileNotFoundError):  # another run has removed it
-            if found := masker.in_input((corpus.folder / sha256).read_bytes()):
+            if found := masker.in_shared_input((corpus.folder / sha256).read_bytes()):
                 removed[sha256] = found[0].variable
                 (corpus.folder / sha256).unlink()
     problems = (
-        f"inputs that contain the value of {name} are not kept in the corpus: {_remedy(name)} "
-        f"to `ignore` in [{TABLE}] if it is not a secret"
+        f"inputs that contain the value of {name} are not kept in the corpus, nor are those with "
+        f"a part of it: {_remedy(name)} to `ignore` in [{TABLE}] if it is not a secret"
         for name in sorted(set(removed.values()))
     )
     kept = tuple(item for item in adopted.kept if item[0] not in removed)

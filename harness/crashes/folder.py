@@ -1,8 +1,9 @@
 """Reads and writes the folder of one crash.
 
 The folder holds `crash.json` (the facts), `input` (the input to replay) and `trace.txt` (the
-traceback for display). A damaged folder is reported and never deleted. A crash from an older
-version of the farm is upgraded when it is read.
+traceback for display). If escaping has changed the traceback, `crash.json` has the original. A
+damaged folder is reported and never deleted. A crash from an older version of the farm is upgraded
+when it is read.
 """
 
 from __future__ import annotations
@@ -35,10 +36,11 @@ from fuzzfarm.harness.crashes.crash import (
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.facts import Gap, Return, Widening
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
-from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.support.home import Home, write_atomic
+from fuzzfarm.targets.support import escaping
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.trial_evidence import Evidence, Moment
 
 _SCHEDULE: Final = "Fault schedule:"
@@ -173,7 +175,8 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
     elif crash != known:
         counts_only = dataclasses.replace(crash, runs=known.runs) == known
         write_atomic(folder / "crash.json", _encoded(crash), durable=not counts_only)
-        scrub(folder / "trace.txt")  # it may be from a version that did not mask secrets
+        if OnDisk(folder).trace() != _trace(crash):  # an older version did not mask or escape it
+            write_atomic(folder / "trace.txt", _trace(crash))
     if crash.samples != known.samples:
         _copy_samples(folder, crash)
 
@@ -202,11 +205,15 @@ def _write(path: pathlib.Path, data: bytes) -> None:
 
 
 def _trace(crash: Crash) -> bytes:
-    return crash.example.failure.text.encode("utf-8", "backslashreplace")
+    return masking.for_log(crash.example.failure.text.encode("utf-8", "backslashreplace"))
 
 
 def _encoded(crash: Crash) -> bytes:
-    return (json.dumps(to_json(crash), indent=1) + "\n").encode("ascii")
+    record = to_json(crash)
+    text = crash.example.failure.text.encode("utf-8", "backslashreplace")
+    if text != _trace(crash):
+        record["example"]["trace"] = text.decode()
+    return (escaping.for_json(json.dumps(record, indent=1)) + "\n").encode("ascii")
 
 
 def _decoded(record: dict[str, Any], files: Files) -> Crash:
@@ -297,7 +304,7 @@ def _example(record: dict[str, Any], files: Files) -> Example:
         selection=str(record["selection"]),
         requirements=_texts(record["requirements"]),
         title=str(record["title"]),
-        failure=dataclasses.replace(from_record(record["failure"]), text=_text(files)),
+        failure=dataclasses.replace(from_record(record["failure"]), text=_text(record, files)),
         own=_texts(record["own"]),
         failed=_number(record["failed"]),
         tries=_number(record["tries"]),
@@ -366,8 +373,10 @@ def _facts(kind: type[_Fact], record: dict[str, Any]) -> dict[str, _Fact]:
     return facts
 
 
-def _text(files: Files) -> str:
+def _text(example: dict[str, Any], files: Files) -> str:
     """Return the first `MAX_TEXT` characters of the traceback, however large the file is."""
+    if "trace" in example:
+        return str(example["trace"])[:MAX_TEXT]
     return files.trace().decode("utf-8", "backslashreplace")[:MAX_TEXT]
 
 

@@ -62,5 +62,5 @@ class ExternalProgram(abc.ABC):
         self._lines.append(line[:KEPT_LINE_BYTES])
         # A log that cannot be written must not end the run.
         with contextlib.suppress(OSError), pathlib.Path(spec.folder, "log.txt").open("ab") as log:
-            log.write(masking.current().data(line) + b"\n")
+            log.write(masking.for_log(line + b"\n"))
         return self.messages(line.decode("utf-8", "replace"))

@@ -3,13 +3,24 @@
 from __future__ import annotations
 
 import pathlib
+from collections.abc import Iterator
 from types import TracebackType
 from typing import Self
 
 from fuzzfarm.harness.crashes.scrubbing import scrub_folder
 from fuzzfarm.harness.events.events import Envelope, to_json
+from fuzzfarm.targets.support import bounded_files, escaping
+from fuzzfarm.targets.support.errors import FarmError
 
 NAME = "events.jsonl"
+
+
+def lines_of(path: pathlib.Path) -> Iterator[bytes]:
+    """Yield the lines of an event log. Raise OSError, or FarmError if a line exceeds a limit."""
+    try:
+        yield from bounded_files.json_lines(path)
+    except bounded_files.LimitError as error:
+        raise FarmError(f"{path} cannot be read: {error}: delete that run's folder") from None
 
 
 class Journal:
@@ -27,7 +38,7 @@ class Journal:
 
     def receive(self, envelope: Envelope) -> None:
         """Write one event."""
-        line = f"{to_json(envelope)}\n".encode()
+        line = f"{escaping.for_json(to_json(envelope))}\n".encode()
         try:
             while line and self.error is None:
                 line = line[self._file.write(line) :]

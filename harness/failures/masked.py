@@ -56,7 +56,7 @@ def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
     if not masker:
         return failure
     note = before = failure.masking or Masking()
-    if found := masking.current().in_input(data):
+    if found := masking.current().in_shared_input(data):
         note = note._replace(input_spans=masking.spans([*note.input_spans, *found]))
         # Hypothesis prints the input as a blob, which hides a secret from us if it is compressed.
         text = re.sub(_BLOB, rf"\g<1>{masking.MASK}", failure.text)

@@ -133,7 +133,7 @@ class Fork:
             self._code = self._prepared.poll()
             if self._code is not None and not self.pid:
                 with self._log.open("ab") as log:
-                    log.write(masking.current().data(self._prepared.early_words()))
+                    log.write(masking.for_log(self._prepared.early_words()))
         return self._code
 
     def wait(self, timeout: float | None = None) -> int:

@@ -10,13 +10,14 @@ import dataclasses
 import os
 import pathlib
 import re
-import tomllib
 import urllib.parse
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from packaging.requirements import InvalidRequirement, Requirement
 from packaging.utils import canonicalize_name
+
+from fuzzfarm.targets.support import bounded_files
 
 OF_PROJECT: Final = ("UV_CONSTRAINT", "UV_BUILD_CONSTRAINT", "UV_OVERRIDE", "UV_EXCLUDE_NEWER")
 """Environment variables that change which versions uv chooses."""
@@ -164,7 +165,7 @@ def _settings(start: pathlib.Path) -> tuple[pathlib.Path, Mapping[str, Any]]:
 
 def _read(path: pathlib.Path) -> dict[str, Any] | None:
     try:
-        return tomllib.loads(path.read_text(encoding="utf-8"))
+        return bounded_files.toml_file(path)
     except (OSError, ValueError):
         return None
 

@@ -1,4 +1,4 @@
-"""The log of a worker, with secrets masked."""
+"""The log of a worker, with secrets masked and control characters escaped."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ MOST_WAITING_BYTES: Final = 16 << 20
 class WorkerLog:
     """The stdout and stderr of one worker, which end up in `log.txt`.
 
-    If there are secrets, the worker writes to a file without a name, and its output is masked on
-    the way from there. Even a run that is killed then leaves no secret in a log.
+    The worker writes to a file without a name, and its output is masked and escaped on the way from
+    there. Even a run that is killed then leaves no secret and no command in a log.
     """
 
     def __init__(self, folder: pathlib.Path) -> None:
@@ -35,8 +35,6 @@ class WorkerLog:
 
     def open(self) -> IO[bytes]:
         """Return the file for the worker. The caller closes it."""
-        if not masking.current():
-            return self._path.open("ab")
         self._path.touch()
         self._raw = tempfile.TemporaryFile(dir=self._path.parent)  # noqa: SIM115 - see `close`
         fcntl.fcntl(self._raw, fcntl.F_SETFL, os.O_APPEND)
@@ -57,7 +55,7 @@ class WorkerLog:
             self._copied_bytes = begin + len(data)
             # A log that cannot be written must not end the run; the event log reports a full disk.
             with contextlib.suppress(OSError), self._path.open("ab") as file:
-                file.write(masking.current().data(note + data, cut=ended))
+                file.write(masking.for_log(note + data, cut=ended))
         if size_bytes > MOST_WAITING_BYTES:
             os.ftruncate(fd, 0)
             self._copied_bytes = 0

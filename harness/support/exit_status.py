@@ -21,6 +21,7 @@ from fuzzfarm.targets.support import deadlines, descriptors, output_streams
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.output_streams import Guard
 from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.spelling import ambiguity
 
 SHRUNK = 4
 """Exit code for a corpus that could not be restored completely."""
@@ -136,6 +137,8 @@ def _exit_code(command: click.Command, name: str, arguments: Sequence[str]) -> i
 
 def _report(name: str, arguments: Sequence[str], error: BaseException) -> int:
     """Print the error that has ended a command, and return the exit code."""
+    if isinstance(error, click.BadParameter) and (problem := _ambiguity(error, arguments)):
+        error = click.BadParameter(problem, error.ctx, error.param)
     message, code, trace = _described(error, arguments)
     # JSON comes first, so that the last line of a log with both streams is the readable one.
     if json_errors.is_wanted(name, arguments):
@@ -149,6 +152,14 @@ def _report(name: str, arguments: Sequence[str], error: BaseException) -> int:
         _print_error(f"{name}: {message}")
     _drop_unwritten()
     return code
+
+
+def _ambiguity(error: click.BadParameter, arguments: Sequence[str]) -> str:
+    """Return both readings of a number that click has rejected, if it has two."""
+    if error.param is None or error.param.type.name.split()[0] not in ("integer", "float"):
+        return ""
+    values = (word.rpartition("=")[2] for word in arguments)
+    return next((ambiguity(value) for value in values if repr(value) in error.message), "")
 
 
 def _described(error: BaseException, arguments: Sequence[str]) -> _Ending:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import json
 import pathlib
 import random
 import traceback
@@ -18,6 +17,7 @@ from typing import Any, Final
 from fuzzfarm.targets.discovery import registry, requirements
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import applicable
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import (
     awaiting,
@@ -363,7 +363,8 @@ def _regressions(found: Found, check: str) -> list[tuple[str, pathlib.Path]]:
     accepted: set[str] = set()
     # `triage` reports a malformed file.
     with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-        rulings = json.loads((found.corpus / "rulings.json").read_bytes())
+        text = bounded_files.text(found.corpus / "rulings.json", bounded_files.DATA_BYTES)
+        rulings = bounded_files.json_data(text)
         accepted = {item["crash"] for item in rulings["accepted"]}
     paths = (found.corpus / "regressions" / check).glob("crash-*")
     return [("regression", path) for path in sorted(paths) if path.name not in accepted]

@@ -8,11 +8,9 @@ from __future__ import annotations
 import os
 import pathlib
 import sys
-import tomllib
 from typing import TYPE_CHECKING
 
-from fuzzfarm.targets.support import old_names
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support import bounded_files, old_names
 
 if TYPE_CHECKING:
     import pytest
@@ -42,8 +40,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 def _uses_farm(file: pathlib.Path) -> bool:
     """Return whether a pyproject.toml has `[tool.fuzzfarm]` or offers targets by entry point."""
     try:
-        text = text_of(file.read_bytes())
-        settings = tomllib.loads(text) if "fuzzfarm" in text else {}
+        text = bounded_files.text(file)
+        settings = bounded_files.toml_data(text) if "fuzzfarm" in text else {}
         entry_points = settings.get("project", {}).get("entry-points", {})
         return "fuzzfarm" in settings.get("tool", {}) or "fuzzfarm.targets" in entry_points
     except (OSError, ValueError, AttributeError, TypeError):

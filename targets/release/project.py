@@ -6,14 +6,13 @@ import dataclasses
 import functools
 import os
 import pathlib
-import tomllib
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.support.temporary_folders import own_folder
-from fuzzfarm.targets.support.text_encoding import text_of
 
 T = TypeVar("T")
 FILES: Final = "FUZZ_FILES"
@@ -97,7 +96,7 @@ def project() -> Project:
         if not file.is_file():
             continue
         try:
-            values = tomllib.loads(text_of(file.read_bytes()))
+            values = bounded_files.toml_file(file)
         except (ValueError, OSError) as error:
             raise FarmError(f"{file} cannot be read: {one_line(error)}: correct it") from error
         tool = values.get("tool", {})

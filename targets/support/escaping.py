@@ -1,8 +1,8 @@
-"""Escapes text so that it can neither control a terminal nor act as a GitHub workflow command.
+"""Escapes text so that it can neither control a terminal nor act as a command of a CI system.
 
-The GitHub Actions runner executes a line that starts with `::` after optional whitespace, and `##[`
-anywhere in a line. Each output format has its own way to escape the last character of these markers
-without changing the document's meaning.
+GitHub Actions executes a line that starts with `::` after optional whitespace, and `##[` anywhere
+in a line. Azure Pipelines does the same for `##vso[`, and TeamCity for `##teamcity[`. Each output
+format has its own way to escape the last character of these markers without changing its meaning.
 """
 
 from __future__ import annotations
@@ -18,10 +18,14 @@ _CONTROL: Final = (
 )
 _INVISIBLE: Final = r"\xad\u034f\u180b-\u180e\u200b-\u200d\u2060-\u2064\ufe00-\ufe0f\ufeff"
 """Characters that a comparison by locale skips, so that they do not break up a command."""
+_SKIPPED: Final = rf"[{_INVISIBLE}]*+"
+_LINE_ENDS: Final = r"\n\r\x85\u2028\u2029"
 _COMMAND: Final = (
-    rf"(?m)(^(?:[^\S\n]|[{_INVISIBLE}])*+:[{_INVISIBLE}]*+(?=:)"
-    rf"|#[{_INVISIBLE}]*+#[{_INVISIBLE}]*+(?=\[))(.)"
+    rf"((?<![^{_LINE_ENDS}])(?:[^\S{_LINE_ENDS}]|[{_INVISIBLE}])*+:{_SKIPPED}(?=:)"
+    rf"|#{_SKIPPED}#{_SKIPPED}(?i:{_SKIPPED.join('vso')}|{_SKIPPED.join('teamcity')})?{_SKIPPED}"
+    r"(?=\[))(.)"
 )
+_COLOUR: Final = rb"\x1b\[[0-9;]*[mK]"
 _JSON_STRING: Final = r'"(?:[^"\\]|\\.)*+"'
 
 
@@ -39,13 +43,25 @@ def for_terminal(text: str) -> str:
 
 
 def without_commands(text: str, escape: str = "\\x{:02x}") -> str:
-    """Return the text with the last character of each `::` or `##[` command marker escaped.
+    """Return the text with the last character of each command marker escaped.
 
     `escape` is the format string for the code of that character.
     """
-    if text.isascii() and "::" not in text and "##[" not in text:
+    if text.isascii() and "::" not in text and "##" not in text:
         return text
     return re.sub(_COMMAND, lambda found: found[1] + escape.format(ord(found[2])), text)
+
+
+def for_log(output: bytes, masked: Callable[[bytes], bytes]) -> bytes:
+    r"""Return a program's output as plain text in UTF-8, without colours.
+
+    `masked` hides the secrets, which colours could break up and escapes could disguise.
+
+    >>> for_log(b"\x1b[31mred\x1b[0m\r\n\x9b2J", masked=bytes)
+    b'red\n\\x9b2J'
+    """
+    plain = masked(re.sub(_COLOUR, b"", output)).replace(b"\r\n", b"\n")
+    return for_terminal(plain.decode("utf-8", "backslashreplace")).encode()
 
 
 def for_markup(document: str) -> str:

@@ -7,9 +7,9 @@ import os
 import pathlib
 from typing import Any
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.project_folders import MIRROR
-from fuzzfarm.targets.support.text_encoding import text_of
 
 SETTINGS = (
     "targets", "tests", "servers", "nightly", "release", "audit", "apps",
@@ -58,6 +58,4 @@ def _parsed(file: pathlib.Path, _state: tuple[int, ...]) -> dict[str, Any]:
     Each command needs the data several times, and parsing a large file takes longer than the rest
     of a short command.
     """
-    import tomllib
-
-    return tomllib.loads(text_of(file.read_bytes()))
+    return bounded_files.toml_file(file)

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.spelling import ambiguity
 
 T = TypeVar("T")
 COMMAND_LINE: Final = {"command_line": True}
@@ -46,6 +47,8 @@ def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **kn
         is_command = name in _command_lines(kind)
         values[name] = _command_line(value) if is_command else _fitting(value, hints[name])
         if values[name] is None:
+            if hints[name] in (int, float) and (problem := ambiguity(str(value))):
+                raise FarmError(f"{where}: {key} = {problem}, without quotes")
             raise FarmError(
                 f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[name]]}"
             )

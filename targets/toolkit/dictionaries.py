@@ -11,8 +11,8 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.text_encoding import text_of
 
 _ENTRY: Final = re.compile(r'[^"]*"(?P<text>(?:\\.|[^\\])+?)"(?:\s+#.*)?')
 _ESCAPE: Final = re.compile(rb"\\(x[0-9A-Fa-f]{2}|.)")
@@ -22,9 +22,11 @@ _CHARACTERS: Final = {b"\\": b"\\", b'"': b'"', b"n": b"\n", b"r": b"\r", b"t": 
 def read(path: pathlib.Path) -> list[bytes]:
     """Return the words of a dictionary file, or raise FarmError with the file, line and cause."""
     try:
-        return entries(text_of(path.read_bytes()))
+        return entries(bounded_files.text(path, bounded_files.DATA_BYTES))
     except OSError as error:
         raise FarmError(f"dictionary {path} cannot be read: {error.strerror}") from error
+    except bounded_files.LimitError as error:
+        raise FarmError(f"dictionary {path}: {error}: keep only the useful words") from error
     except ValueError as error:
         raise FarmError(f"dictionary {path}: {error}") from error
 

@@ -58,7 +58,7 @@ def _hazard(patch: bytes) -> str:
         return "a secret"
     if re.search(_CONTROL, text):
         return "a control character"
-    return "a GitHub workflow command" if escaping.without_commands(text) != text else ""
+    return "a command of a CI system" if escaping.without_commands(text) != text else ""
 
 
 def _label(path: bytes) -> bytes:

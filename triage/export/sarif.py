@@ -25,7 +25,7 @@ from fuzzfarm.harness.output.presentation.locations import path_of, without_call
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.home import home_option
 from fuzzfarm.targets.discovery import patterns
-from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support import bounded_files, user_code
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.source import locating
@@ -282,7 +282,7 @@ def _at_settings(entry: CrashEntry, root: pathlib.Path) -> dict[str, Any] | None
     table, project = f"[tool.fuzzfarm.{kind}s.{name}]", user_code.project_root()
     file = (project if project.is_relative_to(root) else root) / "pyproject.toml"
     with contextlib.suppress(OSError, ValueError):
-        lines = [line.partition("#")[0].strip() for line in file.read_text("utf-8").split("\n")]
+        lines = [line.partition("#")[0].strip() for line in bounded_files.text(file).split("\n")]
         artifact = {"uri": _quoted(str(file.relative_to(root))), "uriBaseId": "SRCROOT"}
         region = {"startLine": lines.index(table) + 1}
         return {"physicalLocation": {"artifactLocation": artifact, "region": region}}

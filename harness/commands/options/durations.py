@@ -7,6 +7,8 @@ from typing import Any, Final
 
 import click
 
+from fuzzfarm.targets.support.spelling import ambiguity
+
 _SECONDS: Final = {"s": 1.0, "sec": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
 _PART: Final = re.compile(r"([0-9]+(?:[.,][0-9]+)?)\s*([a-z]+)\s*")
 
@@ -38,6 +40,8 @@ class Duration(click.ParamType):  # type: ignore[type-arg,unused-ignore] # gener
         self, value: str, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
         text = value.strip().lower()
+        if problem := ambiguity(value):
+            self.fail(problem, param, ctx)
         parts = _PART.findall(text)
         if parts and _PART.sub("", text) == "" and all(unit in _SECONDS for _, unit in parts):
             total_s = sum(_number(number) * _SECONDS[unit] for number, unit in parts)

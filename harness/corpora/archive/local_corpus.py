@@ -116,7 +116,7 @@ def objection(data: bytes, max_size_bytes: int | None = None) -> str:
     """Return why an input from or for another machine must not be shared, or "" if it may be."""
     if max_size_bytes is not None and len(data) > max_size_bytes:
         return too_big(len(data), max_size_bytes)
-    found = masking.current().in_input(data)
+    found = masking.current().in_shared_input(data)
     return f"it contains the value of {found[0].variable}" if found else ""
 
 

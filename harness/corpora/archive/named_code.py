@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 
-from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.event_log import NAME, lines_of
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import Registry
@@ -18,8 +18,8 @@ def selections_in(home: Home, registry: Registry) -> list[Selected]:
     texts: set[str] = set()
     for log in home.runs.glob(f"*/{NAME}"):
         damaged = contextlib.suppress(OSError, ValueError, LookupError, TypeError)
-        with damaged, log.open("rb") as file:
-            started = json.loads(file.readline())
+        with damaged:
+            started = json.loads(next(lines_of(log), b""))
             texts.update(it.partition("==")[0] for it in started["selections"] if named_in(it)[0])
     found: list[Selected] = []
     for text in sorted(texts):

@@ -6,7 +6,7 @@ import urllib.parse
 
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.inputs.request import Request, parse
-from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY, shown_body
 from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -39,7 +39,7 @@ def _require_exactly(answer: Answer, wanted: Answer | None) -> None:
             f"policy: the body is not the one that the rules require, with status {answer.status}",
             key=f"policy: another body than the rules say, with status {answer.status}",
             expected=wanted.body,
-            actual=answer.body,
+            actual=shown_body(answer.body),
         )
     for name, value in wanted.headers:
         if answer.header(name) != value:

@@ -22,6 +22,7 @@ from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, or
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
 from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import shown_body
 from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -155,7 +156,7 @@ def _require_whole(request: Request, answer: Answer, content: bytes, about: str)
             f"serve: {about} is served with the wrong content",
             key=f"serve: {about} with another content",
             expected=content,
-            actual=body,
+            actual=shown_body(body),
         )
 
 

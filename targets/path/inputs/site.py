@@ -198,6 +198,12 @@ def system_markers() -> tuple[bytes, ...]:
     return tuple(marker for marker in markers if len(marker) == 16)
 
 
+def shown_body(body: bytes) -> bytes:
+    """Return a response's body for a crash report, which must not repeat a leaked system file."""
+    is_leak = any(marker in body for marker in system_markers())
+    return b"(the content of a system file)" if is_leak else body
+
+
 def _fill(base: pathlib.Path) -> None:
     for name, marker in MARKERS.items():
         _write(base / name, marker * 40)

@@ -5,11 +5,10 @@ from __future__ import annotations
 import configparser
 import pathlib
 import re
-import tomllib
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support import bounded_files
 
 METADATA: Final = ("pyproject.toml", "setup.py", "setup.cfg")
 _NAMES: Final = (
@@ -58,7 +57,7 @@ def has_metadata(folder: pathlib.Path) -> bool:
 def read(root: pathlib.Path) -> Declarations:
     """Return what the metadata in a folder declares."""
     try:
-        settings = tomllib.loads(_text(root / "pyproject.toml"))
+        settings = bounded_files.toml_data(_text(root / "pyproject.toml"))
     except ValueError:  # the reader of fuzzfarm's own settings reports it
         settings = {}
 
@@ -112,6 +111,6 @@ def _matching(root: pathlib.Path, patterns: list[str]) -> list[pathlib.Path]:
 
 def _text(file: pathlib.Path) -> str:
     try:
-        return text_of(file.read_bytes())
+        return bounded_files.text(file)
     except (OSError, ValueError):
         return ""

@@ -15,13 +15,14 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.foreign_folders import NO_CODE, Foreign, is_foreign
 from fuzzfarm.targets.support.project_folders import ROOT_MARKERS, up_to_root
 from fuzzfarm.targets.support.secrets.secret_detector import is_dotenv
 from fuzzfarm.targets.support.text_encoding import text_of
 
 MOST_BYTES: Final = 1 << 18
-"""The number of bytes that are read of one file."""
+"""The number of characters that are used of one value."""
 MOST_FILES: Final = 64
 MOST_FOLDERS: Final = 100
 """The number of folders that are searched, because every command waits for the search."""
@@ -86,11 +87,10 @@ def _entries(folder: str) -> list[os.DirEntry[str]]:
 
 
 def read(file: pathlib.Path) -> list[tuple[str, str]]:
-    """Return the names and values in a file, or none if it cannot be read."""
+    """Return the names and values in a file, or none if it is unreadable. Raise LimitError."""
     with contextlib.suppress(OSError):
         if file.is_file():  # password managers offer a named pipe, which would block
-            with file.open("rb") as opened:
-                return list(parse(text_of(opened.read(MOST_BYTES), "replace")))
+            return list(parse(text_of(bounded_files.content(file), "replace")))
     return []
 
 

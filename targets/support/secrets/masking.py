@@ -13,10 +13,14 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
+from fuzzfarm.targets.support import escaping
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.matches import Found, folded
+from fuzzfarm.targets.support.secrets.secret_detector import WELL_KNOWN
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.support.secrets.local_secrets import LocalSecrets
+    from fuzzfarm.targets.support.secrets.secret_pieces import Pieces
     from fuzzfarm.targets.support.secrets.secret_sources import Sources
 
 MASK: Final = "***"
@@ -121,6 +125,12 @@ def _common(text: str, shift: int, secret: str, offset: int) -> tuple[int, int]:
     return last - len(part.lstrip()), first + len(part.rstrip())
 
 
+def _is_well_known(part: bytes) -> bool:
+    """Return whether a part of a secret is hardly more than a prefix such as `github_pat_`."""
+    prefix = re.match(WELL_KNOWN, part.decode("latin-1"))
+    return prefix is not None and END_PART <= len(part) <= prefix.end() + 2
+
+
 class Masker:
     """Finds and masks a set of secrets. An empty masker is falsy and skips all searching."""
 
@@ -159,6 +169,11 @@ class Masker:
         self.local.open(state, recordings, is_writable=is_writable)
         self._update()
 
+    def require_all_sources(self) -> None:
+        """Raise FarmError if a file was not read, so that its secrets would not be masked."""
+        if self._sources is not None and self._sources.problem:
+            raise FarmError(self._sources.problem)
+
     def ignores(self, name: str) -> bool:
         """Return whether the setting `ignore` covers the name of a field."""
         patterns = self._sources.chosen.ignore if self._sources else ()
@@ -175,6 +190,7 @@ class Masker:
         if secrets != self.secrets:
             self.secrets = secrets
             vars(self).pop("_index", None)
+            vars(self).pop("_pieces", None)
 
     def __bool__(self) -> bool:
         return bool(self.secrets)
@@ -182,6 +198,12 @@ class Masker:
     @functools.cached_property
     def _index(self) -> _Index:
         return _Index(self.secrets)
+
+    @functools.cached_property
+    def _pieces(self) -> Pieces:
+        from fuzzfarm.targets.support.secrets.secret_pieces import Pieces
+
+        return Pieces(self.secrets)
 
     def find(self, text: str | bytes, *, cut: bool = False) -> list[Found]:
         """Return the secrets in a text, in order. `cut` means that it is part of a longer text."""
@@ -197,6 +219,13 @@ class Masker:
             return []
         text = folded(data.decode("latin-1"))
         return sorted((*self._index.whole(text), *self._index.parts(text)))
+
+    def in_shared_input(self, data: bytes) -> list[Found]:
+        """Return the secrets in an input that may be published, including their short pieces."""
+        if not self.secrets:
+            return []
+        long = (it for it in self.in_input(data) if not _is_well_known(data[it.start : it.end]))
+        return sorted((*long, *self._pieces.find(data)))
 
     def text(self, text: str, *, cut: bool = False) -> str:
         """Return the text with each secret replaced by `***`.
@@ -266,17 +295,22 @@ def of_project(start: pathlib.Path | None) -> Masker:
 
 
 def begin() -> None:
-    """Read the secrets again for a new command. Raise FarmError if their settings are malformed."""
+    """Read the secrets again for a new command. Raise FarmError if a source is malformed."""
     from fuzzfarm.targets.support.secrets import credentials
 
     current.cache_clear()
     credentials.settings()
-    current()  # now, because the command may change its working directory
+    current().require_all_sources()  # now, because the command may change its working directory
 
 
 def hidden(data: bytes) -> bytes:
     """Return an input for display: the same size, with an asterisk for each byte of a secret."""
-    return blanked(data, spans(current().in_input(data)))
+    return blanked(data, spans(current().in_shared_input(data)))
+
+
+def for_log(output: bytes, *, cut: bool = False) -> bytes:
+    """Return a program's output as it may be stored: masked, and escaped for terminals and CI."""
+    return escaping.for_log(output, functools.partial(current().data, cut=cut))
 
 
 def mask(text: str, *, cut: bool = False) -> str:

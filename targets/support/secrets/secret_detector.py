@@ -68,6 +68,11 @@ _TOKENS: Final = {
     "AIza": r"[\w-]{35}\b",
 }
 """The prefix of each kind of access token, and the pattern of the rest."""
+WELL_KNOWN: Final = (
+    r"(?<![A-Za-z0-9])(?:sk-ant-api\d\d-|[sr]k_test_|whsec_|AGE-SECRET-KEY-1|MII\w|eyJ[\w-]*\.(?=eyJ)"
+    rf"|(?i:bearer|basic|token) |[a-z+]+://|{'|'.join(sorted(_TOKENS, key=len, reverse=True))})"
+)
+"""The beginnings that many secrets have in common."""
 _GUESSED_CONTENT: Final = (
     r"PRIVATE KEY|\bAGE-SECRET-KEY-|\b(?:[sr]k[-_]|pypi-|npm_|hf_|gh[opsur]_|xox[abprs]-)[\w-]{20}"
     r"|\beyJ[\w-]{8,200}\.eyJ|\bBearer [\w.~+/-]{16}|://[^\s:/@]{0,64}:[^\s/@]{6,200}@"

@@ -10,6 +10,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.secrets import credentials, dotenv_files, secret_detector
@@ -42,15 +43,20 @@ class Sources:
         with contextlib.suppress(FarmError):  # `masking.begin` reports it
             self.chosen = credentials.settings(start) if start else self.chosen
         self.secrets = credentials.find(os.environ, self.chosen)
+        self.problem = ""
+        """The message about a file that is too large or too deep to be searched."""
         self._read: set[pathlib.Path] = set()
         self._ordinary: set[str] = set()
         if start is None:
             return
         files, self._ordinary = dotenv_files.survey(start)
-        with contextlib.suppress(FarmError, OSError):
+        try:
             if project := find_project(start):
                 files += dotenv_files.in_folders([str(project[0].parent)])
                 self.add_variables(_in_settings(project[1]), IN_SETTINGS)
+        except (FarmError, OSError) as error:  # the search for targets reports other mistakes
+            if isinstance(error.__cause__, bounded_files.LimitError):
+                self.problem = str(error)
         self.add_files(files)
 
     def add_files(self, files: Iterable[pathlib.Path]) -> None:
@@ -58,7 +64,10 @@ class Sources:
         for file in files:
             if file not in self._read:
                 self._read.add(file)
-                self.add_variables(dotenv_files.read(file), f" in {file.name}")
+                try:
+                    self.add_variables(dotenv_files.read(file), f" in {file.name}")
+                except bounded_files.LimitError as error:
+                    self.problem = f"{file} cannot be searched for secrets: {error}: shorten it"
 
     def add_variables(self, variables: Iterable[tuple[str, str]], place: str) -> None:
         """Add the secrets among names and values, with `place` after the name in their labels."""

@@ -57,10 +57,10 @@ def test_which_dotenv_files_count(tmp_path, name, start, is_secret):
     assert bool(found.find(SECRET)) is is_secret
 
 
-def test_a_pipe_or_a_folder_named_env_is_skipped_and_reads_are_bounded(tmp_path):
+def test_a_pipe_or_a_folder_named_env_is_skipped_and_a_long_file_is_read(tmp_path):
     os.mkfifo(tmp_path / ".env")
     late = "#" * dotenv_files.MOST_BYTES + f"\nAPI_TOKEN={SECRET}"
-    assert not masker(tmp_path, {".env.local/pyvenv.cfg": "", "big.env": late}).find(SECRET)
+    assert masker(tmp_path, {".env.local/pyvenv.cfg": "", "big.env": late}).find(SECRET)
 
 
 @pytest.mark.parametrize("table", ["servers", "clusters"])

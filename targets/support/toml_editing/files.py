@@ -11,10 +11,10 @@ import pathlib
 import re
 import secrets
 import time
-import tomllib
 from collections.abc import Iterator
 from typing import Any, Final
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
 
@@ -43,9 +43,9 @@ def editing(file: pathlib.Path) -> Iterator[Draft]:
     try:
         with _locked(real):
             try:
-                content = real.read_bytes() if real.exists() else b""
+                content = bounded_files.content(real) if real.exists() else b""
                 text = text_of(content)
-                draft = Draft(text, tomllib.loads(text))
+                draft = Draft(text, bounded_files.toml_data(text))
             except (ValueError, OSError) as error:
                 cause = one_line(error)
                 raise FarmError(f"{file} cannot be read: {cause}: fix the file") from error

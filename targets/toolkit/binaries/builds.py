@@ -266,10 +266,10 @@ def _text(file: IO[bytes]) -> str:
 
 
 def _masked(file: IO[bytes]) -> str:
-    """Mask the secrets in a log, and return its text."""
+    """Mask and escape a log, and return its text."""
     file.seek(0)
     data = file.read()
-    masked = masking.current().data(data)
+    masked = masking.for_log(data)
     if masked != data:
         file.truncate(0)
         file.write(masked)

@@ -14,9 +14,10 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.folder_walk import files_below
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support.spelling import ambiguity
 from fuzzfarm.targets.toolkit import formats
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Subject
@@ -110,6 +111,8 @@ def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
 
 def number(flag: str, value: str, source: str) -> int:
     """Return the value of a numeric flag. Raise FarmError if it is not a whole number."""
+    if problem := ambiguity(value):
+        raise FarmError(f"{source}: -{flag}={problem}")
     if not (value.isascii() and value.isdecimal() and len(value) < 10):
         raise FarmError(f"{source}: -{flag}={value} is invalid: give a whole number of 0 or more")
     return int(value)
@@ -202,7 +205,7 @@ def _options(path: pathlib.Path) -> dict[str, str]:
         interpolation=None, strict=False, inline_comment_prefixes=("#", ";")
     )
     try:
-        parser.read_string(text_of(path.read_bytes()))
+        parser.read_string(bounded_files.text(path))
     except (OSError, ValueError, configparser.Error) as error:
         raise FarmError(
             f"{path} cannot be read: {one_line(error)}: write [libfuzzer], and below it lines "

@@ -102,8 +102,8 @@ def _read(log: pathlib.Path) -> RunAccount | None:
     if not log.is_file():  # opening a named pipe would block
         return None
     try:
-        with log.open(encoding="utf-8") as file:
-            lines = [file.readline(), *collections.deque(file, maxlen=2)]
+        every = (line.decode() for line in event_log.lines_of(log))
+        lines = [next(every, ""), *collections.deque(every, maxlen=2)]
         first, before_last, last = map(events.from_json, lines)
     except (OSError, ValueError):
         return None
