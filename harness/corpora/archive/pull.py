@@ -41,7 +41,7 @@ class Pulled:
 
     place: str
     found: bool = False
-    """Whether the remote had a corpus, even an empty one."""
+    """Whether the remote had a corpus. One that has only ever had histories counts."""
     expected: int = 0
     restored: int = 0
     new: int = 0
@@ -97,9 +97,11 @@ class _Pull:
         self._intake.close()
         self._note()
         shrunk = self._shrunk()
+        has_had_inputs = bool(self._tally and self._tally.inputs)
+        is_emptied = has_had_inputs and not (self._named or shrunk)
         return Pulled(
             self._held.place.label,
-            found=bool(self._held.packs or self._tally),
+            found=bool(self._held.packs or self._tally) and not is_emptied,
             expected=len(self._named) + shrunk,
             restored=len(self._restored),
             new=self._intake.new,
@@ -167,6 +169,6 @@ class _Pull:
         damaged = {
             name for name, error in self._problems.items() if not isinstance(error, LaterError)
         }
-        new = {name for name in self._done if name not in self._known}
+        new = {name for name in self._done if not self._known.get(name)}
         imported_packs.note(self._home, sorted(new - self._problems.keys()))
         imported_packs.note(self._home, sorted(damaged), whole=False)

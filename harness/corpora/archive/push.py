@@ -28,7 +28,8 @@ from fuzzfarm.harness.corpora.archive.pack import (
 from fuzzfarm.harness.corpora.archive.remote import Remote
 from fuzzfarm.harness.corpora.archive.remote_contents import RemoteContents, describe_problems
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
+from fuzzfarm.harness.workers.protocol.corpus_index import PROTECTING
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 
 ROUNDS: Final = 20
@@ -81,6 +82,7 @@ class Push:
         A concurrent writer may have removed a pack that this push relied on.
         """
         held = self._held
+        set_aside = self._set_damaged_packs_aside()
         before = set[Input]()
         seen = None
         for _ in range(ROUNDS):
@@ -95,25 +97,32 @@ class Push:
         histories.push(self._home, held.place, held.objects)
         measurements.push(self._home, held.place, held.objects)
         now = _all(held.indexes[name] for name in held.packs if name in held.indexes)
+        unchanged = {name: f"{why}; it was left unchanged" for name, why in held.problems.items()}
         return Pushed(
             there=len(now),
             sent=len(self._sent - before),
             removed=len(before - now),
             left_out=len(self._left_out),
-            problems=describe_problems(held.place, held.problems),
+            problems=describe_problems(held.place, {**unchanged, **set_aside}),
             withheld=len(self._withheld),
         )
+
+    def _set_damaged_packs_aside(self) -> dict[str, str]:
+        """Return a message for each of these packs. Their readable inputs are uploaded again."""
+        suspects = {name for name, whole in imported_packs.read(self._home).items() if not whole}
+        if not suspects:
+            return {}
+        self._held.look()
+        messages = {}
+        for name in sorted(suspects & self._held.packs.keys()):
+            if new_name := self._held.set_aside_if_damaged(name):
+                messages[name] = f"it is still damaged, and was renamed to {new_name}"
+        return messages
 
     def _round(self) -> None:
         held = self._held
         known = imported_packs.read(self._home)
-        # The readable part of a damaged pack was imported, and is uploaded again.
-        stale = {name for name in held.packs if known.get(name) is False}
-        relied = {
-            name: index
-            for name, index in held.indexes.items()
-            if name in held.packs and name not in stale
-        }
+        relied = {name: index for name, index in held.indexes.items() if name in held.packs}
         verdicts = joined(relied.values())
         new = [held.add(pack, index) for pack, index in packed(self._missing(relied, verdicts))]
         imported_packs.note(self._home, new)
@@ -126,10 +135,11 @@ class Push:
         small = {name for name in relied if held.packs[name] < SMALL_BYTES}
         if len(small) > MOST_SMALL:
             rewritten |= small
+        replaced = set[str]()
         if rewritten:
             staying = _all(held.indexes[name] for name in (*relied, *new)) - dropped.keys()
-            stale |= self._rewrite(sorted(rewritten), verdicts, staying)
-        held.settle(stale)
+            replaced = self._rewrite(sorted(rewritten), verdicts, staying)
+        held.settle(replaced)
 
     def _dropped(self, imported: set[Input], others: Verdicts) -> dict[Input, dict[str, str]]:
         """Return the imported inputs that leave the remote, with their local verdicts.
@@ -141,7 +151,8 @@ class Push:
         indexes = {key: local_corpus.read_indexes(self._home, key) for key in keys}
         dropped = {}
         for key, name in imported:
-            if name in files[key] or NEEDED in others.get(key, {}).get(name, {}).values():
+            theirs = others.get(key, {}).get(name, {}).values()
+            if name in files[key] or any(letter in PROTECTING for letter in theirs):
                 continue
             letters = local_corpus.letters(indexes[key], name)
             if self._prune or tombstones.is_redundant(letters):
@@ -222,6 +233,16 @@ class Push:
             elif (key, name) not in given:
                 yield item
         yield from tombstones.recent(it for it in removed if tombstones.is_redundant(it.verdicts))
+
+
+def require_local_inputs(home: Home) -> None:
+    """Raise FarmError if a state directory has lost all the inputs that it has pulled or pushed."""
+    has_inputs = any(local_corpus.files(home, key) for key in local_corpus.keys(home))
+    if imported_packs.read(home) and not has_inputs:
+        raise FarmError(
+            f"{home.root} has no inputs left, so --prune would empty the remote: restore them with "
+            "`fuzz corpus pull`, or delete the remote yourself"
+        )
 
 
 def joined(indexes: Iterable[Index]) -> Verdicts:
