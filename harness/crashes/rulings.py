@@ -19,10 +19,10 @@ from typing import Any
 from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named, own_ids
 from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.project_folders import ROOT_MARKERS, up_to_root
-from fuzzfarm.targets.support.text_encoding import text_of
 
 FILE = "rulings.json"
 FORMAT = 1
@@ -237,7 +237,8 @@ def read(folder: pathlib.Path) -> Rulings:
     """
     path = folder / FILE
     try:
-        record: dict[str, Any] = json.loads(_without_last_commas(text_of(path.read_bytes())))
+        text = bounded_files.text(path, bounded_files.DATA_BYTES)
+        record: dict[str, Any] = bounded_files.json_data(_without_last_commas(text))
         if record["format"] != FORMAT:
             raise ValueError(f"the format is {record['format']!r}, but must be {FORMAT}")
         return Rulings(
@@ -253,7 +254,7 @@ def read(folder: pathlib.Path) -> Rulings:
         return NONE
     except OSError as error:
         raise FarmError(f"{path} cannot be read: {error.strerror}") from error
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise FarmError(
             f"{path} is invalid: {type(error).__name__}: {error}; correct it by hand, or "
             "revert its last change"

@@ -9,6 +9,7 @@ import tracemalloc
 import pytest
 
 from fuzzfarm.harness.commands import fuzz
+from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.distributed import settings as distributed
 from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.support.home import open_home
@@ -68,6 +69,7 @@ DEEP_TOML = {
 READERS = {
     "pyproject.toml": content_of,
     "words.dict": dictionaries.read,
+    "rulings.json": lambda path: rulings.read(path.parent),
     "fuzz_x.options": lambda path: companions.of(path.with_suffix(".py")),
     ".env": lambda path: masking.of_project(path.parent).require_all_sources(),
 }

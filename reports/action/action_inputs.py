@@ -14,6 +14,7 @@ import click
 from fuzzfarm.harness.commands.options.durations import MINUTES
 from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.spelling import ambiguity
 
 MODES: Final = ("auto", "hunt", "gate", "plan", "merge", "publish")
 DIFFS: Final = ("auto", "report", "crashes", "differences", "off")
@@ -196,6 +197,8 @@ def _jobs(text: str) -> tuple[str, ...]:
 
 
 def _max_issues(text: str) -> int | None:
+    if problem := ambiguity(text):
+        raise FarmError(f"invalid max-issues input: {problem}")
     if text and not (text.isascii() and text.isdigit() and len(text) < 10):
         raise FarmError(f"invalid max-issues input {text!r}: give a whole number, such as 10")
     return int(text) if text else None

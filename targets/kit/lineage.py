@@ -11,13 +11,12 @@ import functools
 import os
 import pathlib
 import re
-import tomllib
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from fuzzfarm.targets.discovery.default_subjects import FOLDER, subject_in
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
-from fuzzfarm.targets.support import renames, user_code
+from fuzzfarm.targets.support import bounded_files, renames, user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.git import output_or_empty
 from fuzzfarm.targets.support.project import find_project
@@ -103,7 +102,7 @@ def configured(target: str, revision: str = "") -> tuple[CodeName, ...]:
         file, settings = project
         if revision:
             text = output_or_empty(file.parent, "cat-file", "blob", f"{revision}:./{file.name}")
-            settings = tomllib.loads(text_of(os.fsencode(text)))["tool"]["fuzzfarm"]
+            settings = bounded_files.toml_data(text_of(os.fsencode(text)))["tool"]["fuzzfarm"]
         value = settings["subjects"][target]
     except (FarmError, ValueError, LookupError, TypeError):
         return ()  # a commit may have any mistake, and selecting reports today's

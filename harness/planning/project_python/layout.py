@@ -6,7 +6,6 @@ import contextlib
 import dataclasses
 import pathlib
 import re
-import tomllib
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -14,6 +13,7 @@ from packaging.requirements import InvalidRequirement, Requirement
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 from packaging.utils import canonicalize_name
 
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 REQUIREMENT_FILES: Final = (
@@ -126,8 +126,9 @@ class ProjectLayout:
 
 def read(root: pathlib.Path) -> ProjectLayout:
     """Return the layout of a checkout. Raise FarmError if its `pyproject.toml` is invalid."""
+    file = root / "pyproject.toml"
     try:
-        return ProjectLayout(root, tomllib.loads(ProjectLayout(root, {}).text("pyproject.toml")))
+        return ProjectLayout(root, bounded_files.toml_file(file) if file.is_file() else {})
     except ValueError as error:
         raise FarmError(f"pyproject.toml cannot be read: {one_line(error)}: fix the file") from None
 

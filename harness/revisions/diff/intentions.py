@@ -25,6 +25,7 @@ from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED, InputError
@@ -77,7 +78,7 @@ def accepted() -> list[dict[str, Any]]:
     """Return the project's accepted differences. Raise FarmError if their file is damaged."""
     path = project_root() / FILE
     try:
-        record = json.loads(path.read_text(encoding="utf-8-sig"))
+        record = bounded_files.json_data(bounded_files.text(path, bounded_files.DATA_BYTES))
         if record["format"] != FORMAT:
             raise FarmError(f"{path} was written by a later version: upgrade fuzzfarm")
         return [{name: entry[name] for name in _FIELDS} for entry in record["accepted"]]

@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.support import settings_tables
+from fuzzfarm.targets.support import bounded_files, settings_tables
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.foreign_folders import USUAL, Foreign, walk
 
@@ -59,16 +59,15 @@ def read(path: pathlib.Path) -> Folder | None:
     Raise FarmError if its manifest is invalid.
     """
     path = _absolute(path)
-    try:
-        data = (path / MANIFEST).read_bytes()
-    except (OSError, ValueError):
+    if not os.path.isfile(path / MANIFEST):  # noqa: PTH113 - pathlib raises for a long name
         return None
-    if b"cargo-fuzz" not in data:
-        return None
-    import tomllib
-
     try:
-        manifest = tomllib.loads(data.decode("utf-8-sig"))
+        data = bounded_files.content(path / MANIFEST)
+        if b"cargo-fuzz" not in data:
+            return None
+        manifest = bounded_files.toml_data(data.decode("utf-8-sig"))
+    except OSError:
+        return None
     except ValueError as error:
         raise FarmError(
             f"{path / MANIFEST} cannot be read: {one_line(error)}: fix the file"

@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, table_in
+from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.toolkit.binaries import builds
 
 INSTALL: Final = "install Rust, for example with rustup"
@@ -135,10 +136,8 @@ def _configs(folder: pathlib.Path) -> dict[pathlib.Path, dict[str, Any]]:
 
 def _document(path: pathlib.Path) -> dict[str, Any]:
     """Return the content of a TOML file, or an empty table if it cannot be read."""
-    import tomllib
-
     try:
-        return tomllib.loads(path.read_text(encoding="utf-8"))
+        return bounded_files.toml_file(path)
     except (OSError, ValueError):  # cargo itself reports an invalid file
         return {}
 

@@ -10,11 +10,10 @@ import json
 import pathlib
 import sys
 import time
-import tomllib
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support import bounded_files
 
 TOOLS: Final = frozenset(("fuzzfarm", "atheris", "hypothesis", "pytest", "_pytest", "pluggy", "py"))
 """Packages that run the tests, and are not under test even if they are installed from a folder."""
@@ -109,6 +108,6 @@ def _module(file: pathlib.PurePath) -> str:
 def _name(root: pathlib.Path) -> str:
     """Return the project name from `pyproject.toml`, or an empty string if there is none."""
     with contextlib.suppress(OSError, ValueError):
-        text = text_of((root / "pyproject.toml").read_bytes())
-        return str(tomllib.loads(text).get("project", {}).get("name", ""))
+        settings = bounded_files.toml_file(root / "pyproject.toml")
+        return str(settings.get("project", {}).get("name", ""))
     return ""

@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.support import farm_packages, hypothesis_setup, stale_bytecode
+from fuzzfarm.targets.support import bounded_files, farm_packages, hypothesis_setup, stale_bytecode
 from fuzzfarm.targets.support.libraries import pytest_internals
 
 _PLUGIN: Final = "schemathesis"
@@ -51,8 +51,8 @@ def unwanted_plugins() -> tuple[str, ...]:
     for folder in (start, *start.parents):
         files = [file for pattern in _DECLARATIONS for file in folder.glob(pattern)]
         for file in files:
-            with contextlib.suppress(OSError):
-                if _PLUGIN.encode() in file.read_bytes().lower():
+            with contextlib.suppress(OSError, ValueError):
+                if _PLUGIN.encode() in bounded_files.content(file).lower():
                     return ()
         if files:
             break

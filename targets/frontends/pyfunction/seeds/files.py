@@ -12,10 +12,11 @@ import sysconfig
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.support import deadlines, git
+from fuzzfarm.targets.support import bounded_files, deadlines, git
 from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
+from fuzzfarm.targets.support.text_encoding import text_of
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
 
 MOST_FILES: Final = 20_000
@@ -102,8 +103,8 @@ def listed(root: pathlib.Path, watched: list[pathlib.Path]) -> list[pathlib.Path
 def text_in(file: pathlib.Path) -> str:
     """Return the text of a file, or "" if it cannot be read."""
     try:
-        return file.read_text(encoding="utf-8-sig", errors="replace")
-    except OSError:
+        return text_of(bounded_files.content(file, bounded_files.DATA_BYTES), "replace", "utf-8")
+    except (OSError, ValueError):
         return ""
 
 

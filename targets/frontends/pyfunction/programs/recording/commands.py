@@ -11,13 +11,13 @@ import importlib.util
 import pathlib
 import re
 import shlex
-import tomllib
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.discovery import pytest_settings
 from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.support import bounded_files
 
 _MAKEFILES: Final = ("Makefile", "makefile", "GNUmakefile")
 FILES: Final = (*pytest_settings.FILES, "tox.toml", *_MAKEFILES)
@@ -185,8 +185,8 @@ def _in_tox_ini(root: pathlib.Path) -> list[str]:
 
 def _in_tox_toml(root: pathlib.Path) -> list[str]:
     try:
-        table = tomllib.loads(text_in(root / "tox.toml"))
-        table = table or tomllib.loads(text_in(root / "pyproject.toml"))["tool"]["tox"]
+        table = bounded_files.toml_data(text_in(root / "tox.toml"))
+        table = table or bounded_files.toml_data(text_in(root / "pyproject.toml"))["tool"]["tox"]
         return [" ".join(map(_tox_word, words)) for words in table["env_run_base"]["commands"]]
     except (LookupError, TypeError, ValueError):  # it has no such table, or tox reports a mistake
         return []
