@@ -77,14 +77,17 @@ runs:
       env:
         NAME: ${{ inputs.name }}
       run: |
+        # Bash ignores errors inside $(...), so the function sets a variable instead of printing.
         without() {
-          safe=$(printf %s "$2" | tr "$1" '[-*]')
-          [ "$safe" = "$2" ] || safe="$safe-$(printf %s "$2" | cksum | cut -d ' ' -f 1)"
-          printf %s "$safe"
+          safe=$(printf %s "$2" | tr "$1" -)
+          if [ "$safe" != "$2" ]; then
+            safe="$safe-$(printf %s "$2" | cksum | cut -d ' ' -f 1)"
+          fi
         }
-        job=$(without ',\r\n' "${NAME:-all}")
-        echo "job=$job" >>"$GITHUB_OUTPUT"
-        echo "artifact=fuzzfarm-$(without '/\\:"<>*?' "$job")" >>"$GITHUB_OUTPUT"
+        without ',\r\n' "${NAME:-all}"
+        job=$safe
+        without '/\\:"<>*?' "$job"
+        printf 'job=%s\nartifact=fuzzfarm-%s\n' "$job" "$safe" >>"$GITHUB_OUTPUT"
 
     # A name cannot contain `|`, so the first prefix matches only this job. The second matches entries of earlier versions of this action, and the next step discards those of other jobs.
     - name: Restore the corpus and crashes from the cache

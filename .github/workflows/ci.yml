@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - name: Allow the namespaces that tests of clusters and of the sandbox create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - env:
           VERSION: ${{ matrix.python }}
           OPTION: ${{ github.event_name == 'push' && '--all' || '' }}
@@ -52,7 +52,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - run: uv run fuzz run resp@reference --executions 2000 # other subjects have known bugs
       - run: uv run --extra dev pytest harness/engines/atheris/tests/test_without_atheris.py
 
@@ -71,7 +71,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - name: Run the Python routes without atheris and without the features of Linux
         run: >-
           uv run --extra dev --extra triage pytest -m '' -k portable
@@ -86,16 +86,20 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - run: uv run fuzz run release:audit
 
   gate:
     if: github.event_name == 'pull_request'
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.machine }}
     timeout-minutes: 30
     permissions:
       contents: read
       actions: read
+    strategy:
+      fail-fast: false
+      matrix:
+        machine: [ubuntu-24.04, ubuntu-26.04] # the second has uutils instead of GNU's coreutils
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -105,6 +109,7 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - uses: ./
         with:
+          name: ${{ matrix.machine }}
           # The executions are per check, and few because a harness change runs every check.
           # The base cannot be compared, because the fuzzfarm of the change would run it.
           select: --executions 200 --fail-on-old

@@ -30,8 +30,10 @@ if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unli
   mkdir -p "$folder/reports"
   printf %s "${FUZZFARM_NAME:-all}" >"$folder/reports/name.txt"
   export PATH="$tools/bin:$PATH" FUZZ_FILES="$folder/reports/files"
+  packaging=$(grep -o '^packaging==[^ ]*' "$lock")
+  psutil=$(grep -o '^psutil==[^ ]*' "$lock")
   PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' \
-    --with "$(grep -o '^packaging==[^ ]*' "$lock")" --with "$(grep -o '^psutil==[^ ]*' "$lock")" \
+    --with "$packaging" --with "$psutil" \
     python -m fuzzfarm.targets.release 2>&1 | tee "$log" || code=$?
   # Indented, so that build output is not read as Markdown, where a carriage return ends a line too.
   LC_ALL=C tr '\r' '\n' <"$log" | LC_ALL=C sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
