@@ -33,7 +33,7 @@ jobs:
           persist-credentials: false
       - name: Allow the namespaces that tests of clusters, workflows and the sandbox create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - env:
           FOLDER: ${{ matrix.folder }}
           ONLY: ${{ matrix.only }}
@@ -57,7 +57,7 @@ jobs:
           persist-credentials: false
       - name: Allow the namespaces that tests of clusters, workflows and the sandbox create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - env:
           DEPENDENCIES: ${{ matrix.dependencies }}
         run: |
@@ -76,5 +76,5 @@ jobs:
           persist-credentials: false
       - name: Allow the namespaces that tests of clusters and of the sandbox create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pipx install 'uv>=0.5,<1'
+      - run: pipx install 'uv>=0.9,<1'
       - run: .ci/run -m 'hypothesis and not nightly' --explore --hypothesis-seed "$GITHUB_RUN_NUMBER"

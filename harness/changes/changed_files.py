@@ -113,8 +113,8 @@ def _absent(name: str, shallow: bool) -> str:
 
 def _changed_files(root: pathlib.Path, commit: str) -> tuple[pathlib.Path, ...]:
     """Return the files that differ from a commit, including untracked ones, or raise GitError."""
-    options = ("--name-only", "--no-renames", "--no-ext-diff", "-z")
-    differ = git.output(root, "diff", *options, commit, "--").split("\0")
+    options = ("--name-only", "--no-renames", "--no-ext-diff", "--ignore-submodules=untracked")
+    differ = git.output(root, "diff", "-z", *options, commit, "--").split("\0")
     added = git.output(root, "ls-files", "--others", "--exclude-standard", "-z").split("\0")
     new = [name for name in added if not _is_from_cargo(root, pathlib.Path(name))]
     # Bytecode only mirrors its source, and not every project has it in .gitignore.

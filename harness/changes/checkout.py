@@ -1,6 +1,6 @@
 """The temporary copy of a commit, in which the gate, `fuzz diff` and `--same-as` run the base.
 
-The copy shares the working tree's unchanged submodules and local configuration (see `local_files`).
+The copy has its submodules and LFS files, and the working tree's local configuration.
 It gets no build results, because they would contain the change.
 """
 
@@ -14,18 +14,16 @@ import os
 import pathlib
 import shutil
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
-from fuzzfarm.harness.changes import local_files
+from fuzzfarm.harness.changes import linked_files, local_files
 from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.support.home import is_state_directory
 from fuzzfarm.targets.support import checkouts, git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.support.user_code import project_root
-
-_SUBMODULE = "160000 "
-"""The mode with which Git lists a submodule."""
 
 
 class Checkout(NamedTuple):
@@ -64,7 +62,15 @@ class Checkout(NamedTuple):
 
 @functools.cache
 def checkout_of(changes: Changes) -> Checkout:
-    """Return a copy that lasts as long as this process. Raise FarmError if Git cannot make one."""
+    """Return a copy that lasts as long as this process. Raise FarmError if it is not whole."""
+    checkout = sources_of(changes)
+    linked_files.add(changes.root, changes.commit, checkout.folder)
+    return checkout
+
+
+@functools.cache
+def sources_of(changes: Changes) -> Checkout:
+    """Return the copy of `checkout_of`, which may still lack its submodules and LFS files."""
     # Go's cache and the programs that are kept for a commit are valid only for the same path.
     suffix = f"{os.getuid()}-{changes.commit[:8]}"
     folder = own_folder("fuzzfarm-base-", suffix=suffix) / "base" / changes.root.name
@@ -73,6 +79,21 @@ def checkout_of(changes: Changes) -> Checkout:
     except git.GitError as error:
         raise FarmError(f"{changes.base} cannot be checked out: {error}") from None
     return Checkout(changes, folder)
+
+
+@functools.cache
+def copy_of_working_tree(root: pathlib.Path) -> pathlib.Path:
+    """Return a copy without installed packages and build results, or raise FarmError."""
+    folder = own_folder("fuzzfarm-change-").resolve() / root.name
+    _clone(root, "HEAD", folder)
+    try:
+        files = [root / name for name in git.unignored_files(root)]
+    except git.GitError as error:
+        raise FarmError(f"{root} cannot be copied: {error}") from None
+    state = [each for each in root.iterdir() if is_state_directory(each)]
+    files = [file for file in files if not any(map(file.is_relative_to, state))]
+    _copy_with_folders(root, (*files, *local_files.configuration(root, ())), folder)
+    return folder
 
 
 def _package_folders(change: Changes) -> list[pathlib.Path]:
@@ -115,40 +136,38 @@ def _export(
     root: pathlib.Path, commit: str, changed: Collection[pathlib.Path], folder: pathlib.Path
 ) -> None:
     """Copy a commit to a new folder, or raise GitError. The repository stays as it is."""
+    _clone(root, commit, folder)
+    # The repository writes the files, because only it can fetch what a partial clone lacks.
+    index = {"GIT_INDEX_FILE": str(folder / ".git" / "index")}
+    git.output(root, "read-tree", commit, variables=index)
+    git.output(root, "checkout-index", "-a", f"--prefix={folder}/", variables=index)
+    for path in local_files.generated(root, changed):
+        _copy(path, folder / path.relative_to(root))
+    _copy_with_folders(root, local_files.configuration(root, changed), folder)
+
+
+def _clone(root: pathlib.Path, commit: str, folder: pathlib.Path) -> None:
+    """Make an empty folder in which Git knows the commit."""
     with contextlib.suppress(git.GitError):  # only a build that asks for its version needs it
         clone = ("clone", "--quiet", "--no-checkout", "--shared", "--template=", "--")
         git.output(root, *clone, str(root), str(folder))
         git.output(folder, "update-ref", "--no-deref", "HEAD", commit)
     (folder / ".git").mkdir(parents=True, exist_ok=True)  # it marks the root of a project
-    # The repository writes the files, because only it can fetch what a partial clone lacks.
-    index = {"GIT_INDEX_FILE": str(folder / ".git" / "index")}
-    git.output(root, "read-tree", commit, variables=index)
-    git.output(root, "checkout-index", "-a", f"--prefix={folder}/", variables=index)
-    for path in (*_submodules(root, commit, changed), *local_files.generated(root, changed)):
-        _copy(path, folder / path.relative_to(root))
-    for path in local_files.configuration(root, changed):
+
+
+def _copy_with_folders(
+    root: pathlib.Path, paths: Iterable[pathlib.Path], folder: pathlib.Path
+) -> None:
+    for path in paths:
         copy = folder / path.relative_to(root)
         with contextlib.suppress(OSError):  # the base may have a file of that name
             copy.parent.mkdir(parents=True, exist_ok=True)
         _copy(path, copy)
 
 
-def _submodules(
-    root: pathlib.Path, commit: str, changed: Collection[pathlib.Path]
-) -> list[pathlib.Path]:
-    """Return the submodules that are the same in the base and in the working tree."""
-    if not (root / ".gitmodules").exists():
-        return []
-    entries = git.output_or_empty(root, "ls-tree", "-rz", commit).split("\0")
-    paths = (root / it.partition("\t")[2] for it in entries if it.startswith(_SUBMODULE))
-    return [path for path in paths if path not in changed]
-
-
 def _copy(path: pathlib.Path, copy: pathlib.Path) -> None:
     """Copy a file or folder, unless the base has its own or lacks the folder around it."""
     with contextlib.suppress(OSError):  # the base may run without it
-        if copy.is_dir():
-            copy.rmdir()  # Git leaves an empty folder for a submodule
         if os.path.lexists(copy) or not copy.parent.is_dir():
             return
         if path.is_dir():

@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.revisions.dependencies import node_locks
+from fuzzfarm.harness.jobs.dependencies import node_manifests
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import content_of
@@ -197,25 +197,25 @@ def _javascript(request: _Request) -> Glue:
     entry_point = os.path.relpath(root / _entry_point(package), folder)
     build = _node_build(request, root)
     command = ["node"]
-    has_tsx = any("tsx" in node_locks.dependencies(each) for each in inside)
+    has_tsx = any("tsx" in node_manifests.dependencies(each) for each in inside)
     if has_tsx and (not _build_script(root) or entry_point.endswith("ts")):
         command = _with_tsx(request, root, inside)
     entry: dict[str, object] = {"command": [*command, request.relative(calls)]}
     if build:
         entry["build"] = build
     files = {calls: request.calls(entry_point=entry_point)}
-    return Glue(folder, files, entry, [folder / node_locks.MODULES])
+    return Glue(folder, files, entry, [folder / node_manifests.MODULES])
 
 
 def _node_build(request: _Request, package: pathlib.Path) -> str:
     """Return the command that builds a package after those of its workspace that it uses, or ""."""
-    workspace = node_locks.root_of(package, request.project)
+    workspace = node_manifests.root_of(package, request.project)
     folders = [package]
     # The script at the top of a workspace builds its members.
     if package != workspace or not _build_script(package):
         folders = [*_in_build_order(package, workspace, {package})]
     commands = [
-        request.inside(folder, f"{node_locks.manager_of(workspace)} run {script}")
+        request.inside(folder, f"{node_manifests.manager_of(workspace)} run {script}")
         for folder in folders
         if (script := _build_script(folder))
     ]
@@ -226,10 +226,12 @@ def _in_build_order(
     package: pathlib.Path, workspace: pathlib.Path, seen: set[pathlib.Path]
 ) -> Iterator[pathlib.Path]:
     """Yield the folders of the workspace's packages that a package can use, and then its own."""
-    links = node_locks.packages_in(package / node_locks.MODULES)
-    links += (workspace / node_locks.MODULES / name for name in node_locks.dependencies(package))
+    links = node_manifests.packages_in(package / node_manifests.MODULES)
+    links += (
+        workspace / node_manifests.MODULES / name for name in node_manifests.dependencies(package)
+    )
     for folder in (link.resolve() for link in links):
-        is_member = folder.is_relative_to(workspace) and node_locks.MODULES not in folder.parts
+        is_member = folder.is_relative_to(workspace) and node_manifests.MODULES not in folder.parts
         if is_member and folder not in seen:
             seen.add(folder)
             yield from _in_build_order(folder, workspace, seen)
@@ -237,7 +239,7 @@ def _in_build_order(
 
 
 def _build_script(package: pathlib.Path) -> str:
-    scripts = _package_in(package / node_locks.MANIFEST).get("scripts") or {}
+    scripts = _package_in(package / node_manifests.MANIFEST).get("scripts") or {}
     return next((name for name in ("build", "compile") if name in scripts), "")
 
 
@@ -247,8 +249,8 @@ def _with_tsx(
     """Return the command for Node.js with tsx, which may be installed in one of some folders."""
     command = ["node", "--import", "tsx"]
     # Both Node.js and tsx would look for their files in the folder of the settings.
-    places = (folder / node_locks.MODULES / "tsx" for folder in folders)
-    tsx = next(filter(pathlib.Path.exists, places), package / node_locks.MODULES / "tsx")
+    places = (folder / node_manifests.MODULES / "tsx" for folder in folders)
+    tsx = next(filter(pathlib.Path.exists, places), package / node_manifests.MODULES / "tsx")
     if tsx.parent.parent != request.project:
         command = ["node", f"--import=./{request.relative(tsx / 'dist/loader.mjs')}"]
     if package != request.project and (package / "tsconfig.json").is_file():

@@ -1,7 +1,8 @@
 """Builds environments in which the subject comes from a source folder, such as a git revision.
 
-A folder with a build file is installed by uv, with its dependencies. Any other folder is added to
-the import path as it is. The target always comes from the current code, not from that folder.
+A folder with a build file is installed by uv. Any other folder is added to the import path as it
+is. The dependencies come from the revision's lock file, if it has one. The target always comes from
+the current code, not from that folder.
 """
 
 from __future__ import annotations
@@ -9,11 +10,15 @@ from __future__ import annotations
 import hashlib
 import pathlib
 import shutil
+import time
 from collections.abc import Sequence
 
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.jobs import environments, instrumented_packages
+from fuzzfarm.harness.jobs.dependencies import python_packages
+from fuzzfarm.harness.jobs.dependencies.python_installed import Installed
+from fuzzfarm.harness.jobs.dependencies.revision import Revision
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S, Recipe
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.support.home import Home
@@ -23,43 +28,56 @@ from fuzzfarm.targets.discovery.selection import Selected, same_package
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.user_code import portable
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError, until
 
 BUILD_FILES = ("pyproject.toml", "setup.py")
 _COPY = "source-of-the-subject"
 
 
 def prepare(
-    home_envs: pathlib.Path,
+    revision: Revision,
     selected: Selected,
-    source: pathlib.Path,
     commit: str,
     with_: tuple[str, ...] = (),
     limit_s: float = INSTALL_TIMEOUT_S,
 ) -> Environment:
-    """Return an environment that has the subject of `selected` from the folder `source`.
+    """Return an environment that has the subject of `selected` from a revision's project.
 
     `commit` identifies the folder's content, so an environment built for it earlier is reused.
     Raise MissingError if the build fails, exceeds `limit_s`, or lacks the subject's modules.
     """
-    subject = selected.subject
+    subject, source, home_envs = selected.subject, revision.project, revision.cache
     package = canonicalize_name(subject.package) if subject.package else None
     needed = tuple(
         text
         for text in environments.wanted_requirements(subject, None, with_)
         if package is None or not same_package(requirements.read(text).name, package)
     )
-    known = (*needed, f"{package or selected.subject_name} at {commit}", *subject.instrument)
+    try:
+        with until(time.monotonic() + limit_s):
+            locked = python_packages.locked(revision)
+    except BuildError as error:
+        raise MissingError(str(error)) from None
+    present = Installed(locked).versions.keys() - {_name_of(text) for text in with_}
+    needed = tuple(text for text in needed if _name_of(text) not in present)
+    name = f"{package or selected.subject_name} at {commit}"
+    known = (*needed, name, *subject.instrument, *locked)
     digest = hashlib.sha256("\n".join(known).encode()).hexdigest()[:8]
     folder = home_envs.absolute() / f"{package or 'own'}-git-{commit[:12]}-{digest}"
     requirement = f"{subject.package} @ {source.as_uri()}" if subject.package else str(source)
+
+    def finish(site_packages: pathlib.Path, builds: bool) -> None:
+        (site_packages / "locked_packages.pth").write_text("\n".join(locked), encoding="utf-8")
+        _link_source(site_packages, source, selected, builds)
 
     def made(*, builds: bool) -> Environment:
         recipe = Recipe(
             install=(*needed, requirement) if builds else needed,
             known=known,
             package=subject.package if builds else None,
-            finish=lambda site_packages: _link_source(site_packages, source, selected, builds),
+            finish=lambda site_packages: finish(site_packages, builds),
             limit_s=limit_s,
+            options=("--no-deps",) if locked else (),
         )
         environment = environments.keep(folder, recipe, selected.found.brings)
         return _instrumented(environment, selected, Home(home_envs.parent), source)
@@ -72,6 +90,10 @@ def prepare(
         if subject.package is not None or subject.described is None:
             raise
     return made(builds=False)  # the code was fuzzed without a build, so it may not have one
+
+
+def _name_of(requirement: str) -> str:
+    return canonicalize_name(requirements.read(requirement).name)
 
 
 def _instrumented(

@@ -10,6 +10,7 @@ import sys
 from fuzzfarm.harness.changes.changed_files import since
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.support.home import Home, default_root
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.kinds import Subject
 
@@ -26,7 +27,8 @@ def with_other_release(subject: Subject, home: pathlib.Path | None) -> Subject:
     if "==" in described.other_release:
         python = release_python(described.other_release, Home(home or default_root()).envs)
     else:
-        first = _checkout(described.other_release, project_root()).import_path(described.folders)
+        checkout, packages = _checkout(described.other_release, project_root(), home)
+        first = [*checkout.import_path(described.folders), *packages]
     # The working tree comes last, and supplies only a wrapper that the other version lacks.
     found = {"other-python": python, "other-first": first, "other-last": described.folders}
     described = dataclasses.replace(described, settings={**described.settings, **found})
@@ -43,5 +45,17 @@ def release_python(release: str, envs: pathlib.Path) -> str:
 
 
 @functools.cache
-def _checkout(revision: str, start: pathlib.Path) -> Checkout:
-    return checkout_of(since(start, revision))
+def _checkout(
+    name: str, root: pathlib.Path, home: pathlib.Path | None
+) -> tuple[Checkout, list[str]]:
+    """Return the copy of a revision, and the folders with its own dependencies."""
+    # Requirement parsing is slow to import.
+    from fuzzfarm.harness.jobs.dependencies import python_packages, revision
+
+    checkout = checkout_of(since(root, name))
+    state = Home(home or default_root())
+    own = revision.revision_of(root, checkout.project, state, checkout.scratch)
+    try:
+        return checkout, python_packages.import_path(own)
+    except revision.DependencyError as error:
+        raise MissingError(f"{name} cannot run: {error}") from None

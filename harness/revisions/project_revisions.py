@@ -18,6 +18,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.jobs import builder
+from fuzzfarm.harness.jobs.dependencies.revision import revision_of
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions import cargo_outputs, revision_builds
 from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
@@ -113,7 +114,7 @@ class Builder:
         variables = cargo_outputs.variables(*self._tops(checkout))
         if self._has_one_target_folder:
             variables["CARGO_TARGET_DIR"] = str(scratch / "target")
-        revision = revision_builds.revision_of(self.root, checkout, self.home, scratch)
+        revision = revision_of(self.root, checkout, self.home, scratch)
         with (
             revision_builds.entered(revision, self.packages),
             contextlib.chdir(checkout),

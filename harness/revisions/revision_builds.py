@@ -7,34 +7,29 @@ from __future__ import annotations
 
 import contextlib
 import enum
-import json
 import os
-import pathlib
-import sys
 from collections.abc import Iterator, Mapping
 
-from fuzzfarm.harness.changes.checkout import Checkout
-from fuzzfarm.harness.jobs import builder, permissions
-from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.revisions.dependencies import (
+from fuzzfarm.harness.changes.checkout import Checkout, copy_of_working_tree
+from fuzzfarm.harness.jobs import builder
+from fuzzfarm.harness.jobs.dependencies import (
     compiled_packages,
     node_packages,
     python_packages,
 )
-from fuzzfarm.harness.revisions.dependencies.revision import DependencyError, Revision
-from fuzzfarm.harness.sandbox import revision_build
+from fuzzfarm.harness.jobs.dependencies.revision import (
+    DependencyError,
+    Revision,
+    confinement,
+    revision_of,
+)
+from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.home import Home, default_root
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import checkouts
 from fuzzfarm.targets.support.errors import one_line
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.targets.toolkit.binaries import builds
-
-_MAIN = (
-    f"import sys; sys.path.insert(0, sys.argv[1]); from {revision_build.__name__} import main; "
-    "sys.exit(main(sys.argv[2:]))"
-)
 
 
 class Packages(enum.Flag):
@@ -60,18 +55,18 @@ def packages_of(selected: Selected) -> Packages:
     return found if builder.own_build(selected) else found | Packages.NODE_WORKSPACE
 
 
-def revision_of(
-    root: pathlib.Path, checkout: pathlib.Path, home: Home, scratch: pathlib.Path
-) -> Revision:
-    """Return the revision in which `checkout` is the counterpart of the project `root`."""
-    tree, top = map(checkouts.top_of, (root, checkout))
-    return Revision(tree, top, checkout.resolve(), home.envs.resolve(), scratch)
-
-
 def base_of(job: Job, checkout: Checkout) -> Revision:
     """Return the revision in which the base of a change runs a job."""
     home = Home(job.home or default_root())
     return revision_of(project_root(), checkout.project, home, checkout.scratch)
+
+
+def working_copy(job: Job) -> Revision:
+    """Return a copy of the working tree, in which the package managers of a job may be asked."""
+    root = project_root()
+    copy = copy_of_working_tree(checkouts.top_of(root))
+    project = copy / root.resolve().relative_to(checkouts.top_of(root))
+    return revision_of(root, project, Home(job.home or default_root()), copy.with_name(".logs"))
 
 
 def python_folders(job: Job, checkout: Checkout) -> list[str]:
@@ -86,7 +81,7 @@ def entered(revision: Revision, packages: Packages) -> Iterator[None]:
     Raise DependencyError if they cannot be installed, and BuildTimeoutError at the deadline.
     """
     root = revision.today(revision.project)
-    with environment(variables(root, revision.project) | compiled_packages.variables(revision)):
+    with environment(confinement(root, revision.project) | compiled_packages.variables(revision)):
         try:
             _provide(revision, packages)
         except OSError as error:
@@ -112,15 +107,6 @@ def _provide(revision: Revision, packages: Packages) -> None:
         for link in (folder / name for name in names):
             if revision.today(link).is_dir() and not os.path.lexists(link):
                 link.symlink_to(revision.today(link))
-
-
-def variables(root: pathlib.Path, checkout: pathlib.Path) -> dict[str, str]:
-    """Return the environment variables with which a process confines each of its builds."""
-    folders = (str(checkouts.top_of(folder)) for folder in (root, checkout))
-    use_kernel = "yes" if permissions.mode() == permissions.ON else ""
-    # Without -I, a module of the revision on PYTHONPATH could hide one of ours.
-    python = (sys.executable, "-I", "-B", "-c", _MAIN, early_start.ROOT)
-    return {builds.WRAPPER: json.dumps([*python, *folders, use_kernel])}
 
 
 @contextlib.contextmanager

@@ -18,6 +18,7 @@ from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import observer
 from fuzzfarm.harness.jobs import checkouts, environments, strays
+from fuzzfarm.harness.jobs.dependencies.revision import revision_of
 from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions import revision_builds
@@ -213,9 +214,8 @@ class Pair:
         if (checkout := self.base.checkout) is not None:
             commit = checkout.changes.commit
             limit_s = min(limit_s, environments.INSTALL_TIMEOUT_S)
-            built = checkouts.prepare(
-                home.envs, self.job.selected, checkout.project, commit, limit_s=limit_s
-            )
+            revision = revision_of(project_root(), checkout.project, home, checkout.scratch)
+            built = checkouts.prepare(revision, self.job.selected, commit, limit_s=limit_s)
             python = str(built.python)
         return side._replace(python=python, first=(), last=())
 

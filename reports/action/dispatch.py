@@ -147,6 +147,7 @@ def _command_in(
     variables = switch.variables_for(probe(project.python))
     farm, *others = variables["PYTHONPATH"].split(os.pathsep)
     variables["PYTHONPATH"] = os.pathsep.join([farm, *project.sources, *others])
+    variables["PATH"] = os.pathsep.join([os.environ.get("PATH", os.defpath), *project.tools])
     return [project.python, "-P", "-m", "fuzzfarm.reports.action", *arguments, SWITCHED], variables
 
 

@@ -97,12 +97,13 @@ class Layout:
         return folder
 
     def _lock(self, folder: pathlib.Path) -> None:
-        tool = [find_uv()] if self.lock == "uv" else [find_uv(), "tool", "run", "poetry"]
-        subprocess.run([*tool, "lock", "--quiet"], cwd=folder, check=True)
+        command = [find_uv(), *LOCKING[self.lock].split(), "--quiet"]
+        subprocess.run(command, cwd=folder, check=True)
         for file in folder.rglob("pyproject.toml"):
             file.write_text(file.read_text("utf-8").replace("==", ">="), encoding="utf-8")
-        subprocess.run([*tool, "lock", "--quiet"], cwd=folder, check=True)
+        subprocess.run(command, cwd=folder, check=True)
         shutil.rmtree(folder / ".venv", ignore_errors=True)
+        (folder / ".pdm-python").unlink(missing_ok=True)
 
     @property
     def workflow(self) -> str:
@@ -122,6 +123,12 @@ INSTALL_POETRY = (
     'echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"\n'
     'echo "POETRY_VIRTUALENVS_PATH=$RUNNER_TEMP/environments" >>"$GITHUB_ENV"'
 )
+LOCKING = {
+    "uv": "lock",
+    "poetry": "tool run poetry lock",
+    "pdm": "tool run pdm lock --update-reuse",
+    "pylock": "pip compile pyproject.toml --output-file pylock.toml",
+}
 LAYOUTS = {
     "uv": Layout(PLAIN, lock="uv"),
     "uv-workspace": Layout(
@@ -133,6 +140,8 @@ LAYOUTS = {
         lock="uv",
     ),
     "poetry": Layout({"pyproject.toml": pep_621("idna==3.6", backend=POETRY)}, lock="poetry"),
+    "pdm": Layout(PLAIN, lock="pdm"),
+    "pylock": Layout(PLAIN, lock="pylock"),
     "poetry-without-project": Layout(POETRY_ONLY, lock="poetry"),
     "poetry-without-lock": Layout(POETRY_ONLY),
     "pep-621": Layout(PLAIN),

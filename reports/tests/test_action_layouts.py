@@ -11,7 +11,7 @@ import venv
 import pyrage
 import pytest
 
-from fuzzfarm.harness.planning.project_python import layout
+from fuzzfarm.harness.support import python_layout
 from fuzzfarm.reports.action.action_inputs import read
 from fuzzfarm.reports.action.native import SelectedCode
 from fuzzfarm.reports.action.project import earlier, environment, versions
@@ -145,10 +145,10 @@ def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.P
     assert "@tomlkit" in done.summary
 
 
-def checkout(folder: pathlib.Path, files: dict[str, str]) -> layout.ProjectLayout:
+def checkout(folder: pathlib.Path, files: dict[str, str]) -> python_layout.ProjectLayout:
     for name, text in files.items():
         (folder / name).write_text(text, encoding="utf-8")
-    return layout.read(folder)
+    return python_layout.read(folder)
 
 
 @pytest.mark.parametrize(

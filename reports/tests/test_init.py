@@ -226,3 +226,20 @@ def test_the_address_of_a_clone_needs_a_pushed_commit(tmp_path):
     commit(clone, "Continue")
     with pytest.raises(FarmError, match="has not been pushed"):
         address.of_origin({"url": clone.as_uri()}, HOSTS)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "expected"),
+    [
+        (".gitattributes", "*.py filter=lfs\n", {"lfs": True}),
+        (".gitattributes", "*.absent filter=lfs\n", {}),
+        (".gitmodules", "", {"submodules": "recursive"}),
+    ],
+)
+def test_the_checkout_gets_the_lfs_files_and_submodules_of_the_project(init, name, text, expected):
+    git(pathlib.Path(), "add", "--all")
+    pathlib.Path(name).write_text(text)
+    git(pathlib.Path(), "add", name)
+    assert init()[0] == 0
+    checkout = yaml.safe_load(WORKFLOW.read_text())["jobs"]["fuzz"]["steps"][0]
+    assert checkout["with"] == {"fetch-depth": 0, "persist-credentials": False, **expected}

@@ -11,6 +11,7 @@ from typing import Final
 
 import click
 
+from fuzzfarm.harness.changes.linked_files import IN_LFS
 from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.support.home import DEFAULT
@@ -111,7 +112,9 @@ def _workflow(
     if any(clusters.entry_of(item.subject) for item in items):
         setup.append(templates.Step(_NAMESPACES))
     setup += programs.steps(programs.among(items), root)
-    text = templates.workflow(action, selections, setup, is_matrix=is_matrix)
+    text = templates.workflow(
+        action, selections, setup, is_matrix=is_matrix, checkout=_checkout_inputs(root)
+    )
     if prints:
         click.echo(text, nl=False)
         return
@@ -125,6 +128,16 @@ def _workflow(
     if written:
         files = shlex.join(map(str, written))
         click.echo(f"next: git add {files} && git commit -m 'Fuzz in CI' {files}")
+
+
+def _checkout_inputs(root: pathlib.Path) -> list[str]:
+    """Return the inputs without which actions/checkout would leave some of the project out."""
+    found = []
+    if git.output_or_empty(root, "ls-files", "--", IN_LFS):
+        found.append("lfs: true")
+    if git.output_or_empty(root, "ls-files", "--", ".gitmodules"):
+        found.append("submodules: recursive")
+    return found
 
 
 def _repository() -> pathlib.Path:

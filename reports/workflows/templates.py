@@ -29,15 +29,24 @@ class Step:
 
 
 def workflow(
-    action: str, selections: Sequence[str] = (), setup: Sequence[Step] = (), *, is_matrix: bool
+    action: str,
+    selections: Sequence[str] = (),
+    setup: Sequence[Step] = (),
+    *,
+    is_matrix: bool,
+    checkout: Sequence[str] = (),
 ) -> str:
-    """Return a workflow. Each job that fuzzes or checks a change runs `setup` before the action."""
+    """Return a workflow. Each job that fuzzes or checks a change runs `setup` before the action.
+
+    `checkout` has further inputs of actions/checkout, such as `lfs: true`.
+    """
     name = "matrix.yml.txt" if is_matrix else "single.yml.txt"
     text = importlib.resources.files(__package__).joinpath(name).read_text(encoding="utf-8")
     values = {
         "<ACTION>": action,
         "<SETUP>": "".join(f"\n      {line}" for step in setup for line in _lines(step)),
         "<SELECT>": "",
+        "<CHECKOUT>": "".join(f", {each}" for each in checkout),
     }
     if selections:
         values["<SELECT>"] = f", select: {_quoted(shlex.join(selections))}"

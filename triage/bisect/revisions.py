@@ -1,6 +1,6 @@
 """Reads the revisions of a git checkout from a clone, so that the user's folder is not changed.
 
-No code of the repository runs here: hooks, filters and submodules are left out.
+No code of the repository runs here: its hooks and filters are left out.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import pathlib
 import shutil
 from collections.abc import Iterator
 
+from fuzzfarm.harness.changes import linked_files
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -73,13 +74,16 @@ class Revisions:
             clone = folder / "clone"
             arguments = ("clone", "--quiet", "--no-checkout", "--shared", "--template=")
             _git(folder, *arguments, "--", str(self._top), str(clone))
-            yield Export(clone, folder, self._below)
+            yield Export(self._top, clone, folder, self._below)
 
 
 class Export:
     """A temporary clone that checks out each revision into a separate folder."""
 
-    def __init__(self, clone: pathlib.Path, folder: pathlib.Path, below: pathlib.Path) -> None:
+    def __init__(
+        self, top: pathlib.Path, clone: pathlib.Path, folder: pathlib.Path, below: pathlib.Path
+    ) -> None:
+        self._top = top
         self._clone = clone
         self._folder = folder
         self._below = below
@@ -95,6 +99,7 @@ class Export:
         folder = self._folder / commit
         try:
             _git(self._clone, "worktree", "add", "--quiet", "--detach", str(folder), commit)
+            linked_files.add(self._top, commit, folder)
             source = folder / self._below
             if not source.is_dir():
                 raise MissingError(f"the folder {self._below} does not exist in this revision")

@@ -19,6 +19,7 @@ from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import place
 from fuzzfarm.harness.jobs import checkouts, environments
+from fuzzfarm.harness.jobs.dependencies.revision import revision_of
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions import project_revisions
@@ -201,8 +202,9 @@ def of_checkout(
 
     def make(commit: str, limit_s: float) -> Environment:
         with history.revision(commit) as source:
+            revision = revision_of(git, source, home, history.scratch)
             return checkouts.prepare(
-                home.envs, selected, source, commit, crash.example.requirements, limit_s
+                revision, selected, commit, crash.example.requirements, limit_s
             )
 
     cache = open_cache(home, crash, history.over)

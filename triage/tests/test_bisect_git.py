@@ -9,12 +9,15 @@ import types
 
 import pytest
 
+from fuzzfarm.harness.changes.tests import test_linked_files as linked
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.triage.bisect import search_space
+from fuzzfarm.triage.bisect.revisions import Revisions
 from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests import fizz
 from fuzzfarm.triage.tests.history import store
@@ -180,3 +183,19 @@ def test_the_revisions_that_are_tried_are_confined(
     assert json.loads(out)["first_bad"] == commits[1]
     assert f"the sandbox blocked an attempt to create {notes}" in err
     assert not notes.exists()
+
+
+@pytest.mark.integration
+def test_each_revision_has_its_own_lfs_files_and_submodules(tmp_path: pathlib.Path) -> None:
+    require("git-lfs")
+    inner = linked.repository(tmp_path / "inner", {"a.txt": "old"})
+    files = {".gitattributes": "*.bin filter=lfs -text\n", "table.bin": "old"}
+    tree = linked.repository(tmp_path / "tree", files, inner)
+    linked.commit(tree / "inner", {"a.txt": "new"})
+    linked.commit(tree, {"table.bin": "new"})
+    history = Revisions(tree)
+    with history.exported() as export:
+        for commit, text in zip(history.commits, ("old", "new"), strict=True):
+            with export.revision(commit) as folder:
+                found = [(folder / name).read_text() for name in ("table.bin", "inner/a.txt")]
+                assert found == [text, text]

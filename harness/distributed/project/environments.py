@@ -22,9 +22,9 @@ from fuzzfarm.harness.distributed.project.cache import shared_folder
 from fuzzfarm.harness.distributed.project.manifest import Manifest
 from fuzzfarm.harness.distributed.project.workspace import mirrored
 from fuzzfarm.harness.distributed.settings import NODE_PYTHON, TABLE
-from fuzzfarm.harness.planning.project_python import installer, layout
+from fuzzfarm.harness.planning.project_python import installer
 from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S, probe
-from fuzzfarm.harness.support import locks
+from fuzzfarm.harness.support import locks, python_layout
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.removal import remove_tree
@@ -60,8 +60,8 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
     """
     if not manifest.project:
         return named_python(manifest.python) if manifest.python else None
-    found = layout.read(mirrored(workspace, manifest.project))
-    own = layout.read(mirrored(workspace, manifest.root))
+    found = python_layout.read(mirrored(workspace, manifest.project))
+    own = python_layout.read(mirrored(workspace, manifest.root))
     variables = {**os.environ, "NO_COLOR": "1"}
     if manifest.project_version:
         for name in ("SETUPTOOLS_SCM_PRETEND_VERSION", "PDM_BUILD_SCM_VERSION"):
@@ -94,7 +94,9 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
     return python
 
 
-def _extend(commands: installer.Installer, project: layout.ProjectLayout, python: str) -> None:
+def _extend(
+    commands: installer.Installer, project: python_layout.ProjectLayout, python: str
+) -> None:
     """Create an environment that has the project's sources first, and then another's packages."""
     commands.create(python, FIX)
     listed = python_children.run([python, "-I", "-c", _SITE_FOLDERS], PROBE_LIMIT_S)
@@ -119,7 +121,7 @@ def _add_path(prefix: pathlib.Path, lines: tuple[str, ...]) -> None:
     (site / "_fuzzfarm_workspace.pth").write_text("".join(f"{it}\n" for it in lines), "utf-8")
 
 
-def _base_python(project: layout.ProjectLayout, wanted: str) -> str:
+def _base_python(project: python_layout.ProjectLayout, wanted: str) -> str:
     """Return the user's minor version of Python if the node has it, or else one that is allowed."""
     own = ".".join(map(str, sys.version_info[:3]))
     if own.startswith(f"{wanted}."):

@@ -21,9 +21,8 @@ from fuzzfarm.harness.engines.source_digest import installed_from, is_released
 from fuzzfarm.harness.jobs.instrumented_packages import BuildRecord, records
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.planning.project_python import layout
-from fuzzfarm.harness.planning.project_python.checkout import LOCK_FILES
 from fuzzfarm.harness.planning.project_python.installer import TEST_SETS
+from fuzzfarm.harness.support import python_layout
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.support import farm_packages, user_code
@@ -131,7 +130,7 @@ def _workspace_root(root: pathlib.Path) -> pathlib.Path:
     """Return the folder with the lock file of a uv workspace around a project, or the project."""
     for folder in (root, *root.parents):
         if (folder / "uv.lock").is_file():
-            is_workspace = layout.read(folder).table("tool", "uv", "workspace")
+            is_workspace = python_layout.read(folder).table("tool", "uv", "workspace")
             return folder if is_workspace else root
         if (folder / ".git").exists():
             break
@@ -145,33 +144,33 @@ def _is_personal(folder: pathlib.Path) -> bool:
 
 
 def _settings(
-    settings: DistributedSettings, project: layout.ProjectLayout | None
+    settings: DistributedSettings, project: python_layout.ProjectLayout | None
 ) -> list[pathlib.Path]:
     """Return the files with settings, and the lock files, which many libraries ignore."""
     own = [settings.folder / name for name in ("pyproject.toml", "uv.toml")]
-    locks = [project.root / name for name in LOCK_FILES] if project else []
+    locks = [project.root / name for name in python_layout.LOCK_FILES] if project else []
     return locks if _is_personal(settings.folder) else [*own, *locks]
 
 
 def _python_project(
     root: pathlib.Path, jobs: Sequence[Job], needs: Mapping[str, Needs]
-) -> layout.ProjectLayout | None:
+) -> python_layout.ProjectLayout | None:
     """Return the project whose environment the jobs need, or None if the node's own will do."""
     is_needed = any(it.has_python for it in needs.values()) or any(map(_is_projects, jobs))
     if not is_needed or _is_personal(root):
         return None
-    project = layout.read(_workspace_root(root))
+    project = python_layout.read(_workspace_root(root))
     is_managed = project.uses_uv or project.uses_poetry or project.table("dependency-groups")
     return project if is_managed or project.is_package or project.requirement_files else None
 
 
 def _project_version(root: pathlib.Path) -> str:
     """Return the installed version of the project. Any version will do if it is not installed."""
-    name = layout.read(root).name
+    name = python_layout.read(root).name
     return (installed(name) if name else None) or "0"
 
 
-def _installed_sets(project: layout.ProjectLayout) -> list[str]:
+def _installed_sets(project: python_layout.ProjectLayout) -> list[str]:
     """Return the project's extras and groups whose packages the user's environment all has."""
     own = [it for it in sys.path if it.startswith(sys.prefix)]
     present = {

@@ -8,10 +8,10 @@ import shutil
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.support.python_layout import LOCK_FILES
 from fuzzfarm.targets.support.foreign_folders import NO_CODE, walk
 
-LOCK_FILES: Final = ("uv.lock", "poetry.lock")
-INSTALLATION: Final = (*LOCK_FILES, ".eggs", "*.egg-info", "__pycache__")
+INSTALLATION: Final = (*LOCK_FILES, ".eggs", ".pdm-python", "*.egg-info", "__pycache__")
 """The names of the files and folders that installers leave in a project."""
 CACHES: Final = ("__pycache__", ".hypothesis", ".pytest_cache")
 """The names of the folders that imports and tests leave in a project."""

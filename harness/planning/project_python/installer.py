@@ -12,14 +12,15 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.planning.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
-from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
+from fuzzfarm.harness.planning.project_python.checkout import INSTALLATION, removing_new
+from fuzzfarm.harness.support.python_layout import LOCK_FILES, ProjectLayout
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.uv_program import find_uv
 
-POETRY: Final = "poetry>=2,<3"
+MANAGERS: Final = {"poetry": "poetry>=2,<3", "pdm": "pdm>=2.20,<3", "pipenv": "pipenv>=2024"}
+"""The package managers that are installed if a project needs one that the machine lacks."""
 TEST_SETS: Final = ("test", "tests", "testing")
 """The usual names of the extras and dependency groups that a project's tests need."""
 LIMIT_S: Final = deadlines.scaled(3600.0)
@@ -59,7 +60,9 @@ class Installer:
             if self.layout.uses_poetry:
                 self._poetry()
                 return
-            if self.layout.uses_uv:
+            if self.layout.lock not in ("", "uv.lock"):
+                self._other_lock()
+            elif self.layout.uses_uv:
                 self._sync()
             if not is_locked:
                 self._requirements()
@@ -68,8 +71,9 @@ class Installer:
         """Run the user's install command with the environment activated."""
         if (self.prefix / "pyvenv.cfg").exists() and not (self.prefix / "bin" / "pip").exists():
             self.add(["pip"])  # or the command would find the pip of another interpreter
-        if "poetry" in command:
-            self._poetry_program()
+        for name in MANAGERS:
+            if name in command:
+                self._program(name)
         # An installation that the user chose may depend on its `.egg-info` folder.
         with removing_new(self.layout.root, LOCK_FILES):
             if not self._succeeds(["bash", "-eo", "pipefail", "-c", command]):
@@ -97,13 +101,29 @@ class Installer:
             self.add(["--no-deps", "--editable", "."])
 
     def _poetry(self) -> None:
-        command = [self._poetry_program(), "install", "--no-interaction", "--no-ansi"]
+        command = [self._program("poetry"), "install", "--no-interaction", "--no-ansi"]
         self._run([*command, "--no-root"])
         # Applications often declare no package that Poetry could install.
         if not self._succeeds([*command, "--only-root"]):
             self.warn(
                 "Poetry cannot install the project itself, so it is imported from the checkout"
             )
+
+    def _other_lock(self) -> None:
+        """Install the lock file of PDM or Pipenv, or a `pylock.toml`, and then the project."""
+        layout = self.layout
+        if layout.lock == "pdm.lock":
+            self._run([self._program("pdm"), "sync", "--no-self"])
+        elif layout.lock == "Pipfile.lock":
+            self._run([self._program("pipenv"), "sync", "--dev"])
+        else:
+            extras = layout.table("project", "optional-dependencies")
+            groups = layout.table("dependency-groups")
+            words = [f"--extra={name}" for name in self.sets if name in extras]
+            words += [f"--group={name}" for name in ("dev", *self.sets) if name in groups]
+            self.add(["-r", layout.lock, *words])
+        if layout.is_package:
+            self.add(["--no-deps", "--editable", "."])
 
     def _requirements(self) -> None:
         layout = self.layout
@@ -124,9 +144,9 @@ class Installer:
         wanted = f"uv=={required}" if required[:1].isdigit() else f"uv{required}"
         return [self._tool("uv", wanted)]
 
-    def _poetry_program(self) -> str:
-        own = shutil.which("poetry", path=self.environment.get("PATH"))
-        return own or self._tool("poetry", POETRY)
+    def _program(self, name: str) -> str:
+        own = shutil.which(name, path=self.environment.get("PATH"))
+        return own or self._tool(name, MANAGERS[name])
 
     def _tool(self, name: str, requirement: str) -> str:
         """Install a program apart from the project, and return its path."""
@@ -151,6 +171,7 @@ class Installer:
         folders = [pathlib.Path(self.python).parent, self.tools / "bin", variables.get("PATH", "")]
         variables["PATH"] = os.pathsep.join(map(str, [*folders, pathlib.Path(find_uv()).parent]))
         variables |= {"UV_PYTHON": self.python, "UV_PROJECT_ENVIRONMENT": str(self.prefix)}
+        variables["PDM_PYTHON"] = self.python
         variables.pop("VIRTUAL_ENV", None)
         if (self.prefix / "pyvenv.cfg").exists():
             variables["VIRTUAL_ENV"] = str(self.prefix)

@@ -249,7 +249,7 @@ class Diff:
             with compared.building():
                 side = pair.before_upgrades(side)
         except BuildError as error:
-            self.warn(f"running {self.base.name} with today's dependencies: {error}")
+            raise MissingError(f"{self.base.name} cannot run: {error}") from None
         problem = "its compiled modules differ" if pair.needs_build else _problem(side, folder)
         if problem:
             self.warn(f"running {self.base.name} with its own dependencies: {problem}")

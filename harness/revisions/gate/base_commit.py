@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.changes.checkout import checkout_of
+from fuzzfarm.harness.changes.checkout import checkout_of, sources_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.revisions import cargo_outputs, revision_builds
@@ -203,7 +203,9 @@ def run_python(change: Changes, code: str, *arguments: str, deadline_s: float = 
     The output is empty if a signal or the monotonic deadline ends the process.
     """
     with contextlib.suppress(OSError, FarmError), tempfile.TemporaryFile() as output:
-        checkout = checkout_of(change)
+        checkout = sources_of(change)
+        with contextlib.suppress(FarmError):  # the base's targets can be listed without all files
+            checkout_of(change)
         cargo_folders = cargo_outputs.variables(change.root, checkout.folder)
         process = python_children.start(
             [sys.executable, "-P", "-c", code, *arguments],

@@ -10,7 +10,7 @@ import sys
 from fuzzfarm.harness.changes.checkout import Checkout
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.harness.jobs import strays
-from fuzzfarm.harness.revisions import revision_builds
+from fuzzfarm.harness.jobs.dependencies.revision import confinement
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support.user_code import project_root
@@ -29,5 +29,5 @@ def variables(checkout: Checkout) -> dict[str, str]:
             pathlib.Path(farm).mkdir()
             pathlib.Path(farm, FARM).symlink_to(pathlib.Path(early_start.ROOT, FARM))
     own = checkout.import_path()
-    found |= revision_builds.variables(project_root(), checkout.project)
+    found |= confinement(project_root(), checkout.project)
     return found | {"PYTHONPATH": os.pathsep.join((farm, *own, *others))}

@@ -7,6 +7,7 @@ import time
 import psutil
 import pytest
 
+from fuzzfarm.harness.jobs.dependencies.revision import revision_of
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.support.home import Home
@@ -29,7 +30,7 @@ def tree(tmp_path):
 
 def build(tree, command):
     checkout, scratch = tree.with_name("base"), tree.with_name("scratch")
-    revision = revision_builds.revision_of(tree, checkout, Home(scratch), scratch)
+    revision = revision_of(tree, checkout, Home(scratch), scratch)
     with revision_builds.entered(revision, revision_builds.Packages.NODE):
         builds.run(builds.in_shell(command, checkout, {}), scratch)
     return checkout
@@ -75,6 +76,26 @@ def test_a_build_cannot_write_to_the_working_tree_by_its_path_except_to_a_cache(
     with pytest.raises(builds.BuildError, match=r"Read-only|Permission denied"):
         build(tree, f"echo base > {tree}/packages/own/index.js")
     assert contents(tree) == before
+
+
+@pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel lacks Landlock")
+@pytest.mark.parametrize(
+    ("variable", "script"),
+    [
+        ("VIRTUAL_ENV", 'cd "$VIRTUAL_ENV"; echo base > program'),
+        ("PATH", 'cd "${PATH%%:*}"; echo base > program'),
+        ("OUT", 'echo base > "$OUT/program"'),
+    ],
+)
+def test_a_build_cannot_replace_what_the_user_has_installed(tree, monkeypatch, variable, script):
+    program = tree.with_name("installed") / "program"
+    program.parent.mkdir()
+    program.write_text("today")
+    program.chmod(0o755)
+    monkeypatch.setenv(variable, str(program.parent), prepend=":" if variable == "PATH" else None)
+    with pytest.raises(builds.BuildError, match=r"Read-only|Permission denied"):
+        build(tree, script)
+    assert program.read_text() == "today"
 
 
 @pytest.mark.skipif(not psutil.LINUX, reason="only Linux can adopt a daemon")

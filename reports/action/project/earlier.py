@@ -15,7 +15,7 @@ from typing import Final
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S
-from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
+from fuzzfarm.harness.support.python_layout import ProjectLayout
 from fuzzfarm.reports.action.project import versions
 from fuzzfarm.targets.support.processes import python_children
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.planning.project_python.installer import Installer
-from fuzzfarm.harness.planning.project_python.layout import ProjectLayout, read
+from fuzzfarm.harness.support.python_layout import ProjectLayout, read
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.github import warn
 from fuzzfarm.reports.action.native import SelectedCode
@@ -32,6 +32,8 @@ class ProjectInterpreter:
     python: str
     sources: tuple[str, ...]
     """The folders to put on `PYTHONPATH`, if the project is not installed as a package."""
+    tools: tuple[str, ...] = ()
+    """The folders with the package manager that the action installed, which the gate needs."""
 
 
 def prepare(
@@ -76,13 +78,13 @@ def _installed(inputs: ActionInputs, environment: Mapping[str, str]) -> ProjectI
     if inputs.requirements:
         installer.add(inputs.requirements, "see the log above, and correct the input `with`")
     is_automatic = found is None and not inputs.install
-    return ProjectInterpreter(python, _sources(installer, is_automatic))
+    return ProjectInterpreter(python, _sources(installer, is_automatic), (str(tools / "bin"),))
 
 
 def prepared(inputs: ActionInputs) -> ProjectInterpreter:
     """Return the environment that `prepare` chose in an earlier step of the action."""
-    python, sources = json.loads((inputs.folder / RECORD).read_bytes())
-    return ProjectInterpreter(python, tuple(sources))
+    python, sources, tools = json.loads((inputs.folder / RECORD).read_bytes())
+    return ProjectInterpreter(python, tuple(sources), tuple(tools))
 
 
 def _usual(layout: ProjectLayout, environment: Mapping[str, str]) -> str:

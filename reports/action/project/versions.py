@@ -8,7 +8,7 @@ from typing import Final
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
 from fuzzfarm.harness.planning.project_python.interpreter import OLDEST
-from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
+from fuzzfarm.harness.support.python_layout import ProjectLayout
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SUPPORTED: Final = ("3.11", "3.12", "3.13", "3.14")

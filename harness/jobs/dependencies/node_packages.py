@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.jobs import environment_locks, environments
-from fuzzfarm.harness.revisions.dependencies import node_locks
-from fuzzfarm.harness.revisions.dependencies.node_locks import MANIFEST, MODULES
-from fuzzfarm.harness.revisions.dependencies.revision import Revision, attempt, is_done
+from fuzzfarm.harness.jobs.dependencies import node_manifests
+from fuzzfarm.harness.jobs.dependencies.node_manifests import MANIFEST, MODULES
+from fuzzfarm.harness.jobs.dependencies.revision import Mismatch, Revision, attempt, is_done
 from fuzzfarm.targets.support import checkouts, git
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -44,7 +44,7 @@ def provide(revision: Revision, *, has_build: bool) -> None:
                 _install(revision, root, members)
                 installed.append(root)
             linked |= _workspace_packages(revision, members)
-        wanted = [*node_locks.dependencies(revision.project)]
+        wanted = [*node_manifests.dependencies(revision.project)]
         for name, folder in [*linked.items()]:
             if folder.is_relative_to(revision.project):
                 if has_build:  # that command is in charge of the project's own folder
@@ -54,12 +54,33 @@ def provide(revision: Revision, *, has_build: bool) -> None:
         _build(revision, wanted, linked)
 
 
+def mismatches(copy: Revision, lock: pathlib.Path) -> Iterator[Mismatch]:
+    """Yield each package of the working tree that differs from a new installation of a lock file.
+
+    `copy` is a copy of the working tree. Only npm has a dry run that shows such differences.
+    """
+    members = _installations(copy).get(lock.parent, [])
+    if not members or (copy.today(lock.parent) / _PLUG_AND_PLAY).exists():
+        return
+    variables = {"npm_config_ignore_scripts": "true", "npm_config_audit": "false"}
+    copy.run(node_manifests.INSTALLERS[lock.name], lock, variables=variables)
+    folders = [member / MODULES for member in members]
+    folders += [lock.parent / MODULES / store / MODULES for store in (".pnpm", ".bun")]
+    for modules in folders:
+        for package in node_manifests.packages_in(modules):
+            wanted, installed = map(node_manifests.version_of, (package, copy.today(package)))
+            if installed and installed != wanted and MODULES in package.resolve().parts:
+                yield Mismatch(str(package.relative_to(modules)), installed, wanted)
+            if not package.is_symlink():
+                folders.append(package / MODULES)
+
+
 def _installations(revision: Revision) -> dict[pathlib.Path, list[pathlib.Path]]:
     """Return the folders of each project or workspace that is installed in the working tree."""
     found: dict[pathlib.Path, list[pathlib.Path]] = {}
     for folder in revision.folders():
         if (folder / MANIFEST).is_file() or _has_packages(revision.today(folder)):
-            found.setdefault(node_locks.root_of(folder, revision.checkout), []).append(folder)
+            found.setdefault(node_manifests.root_of(folder, revision.checkout), []).append(folder)
 
     def is_needed(root: pathlib.Path) -> bool:
         if git.output_or_empty(root, "ls-files", MODULES):
@@ -67,8 +88,10 @@ def _installations(revision: Revision) -> dict[pathlib.Path, list[pathlib.Path]]
         if (revision.today(root) / _PLUG_AND_PLAY).exists():
             return True
         # The change may have removed the project's last dependency.
-        is_emptied = root == revision.project and not node_locks.dependencies(revision.today(root))
-        if is_emptied and node_locks.dependencies(root):
+        is_emptied = root == revision.project and not node_manifests.dependencies(
+            revision.today(root)
+        )
+        if is_emptied and node_manifests.dependencies(root):
             return True
         return any(_has_packages(revision.today(member)) for member in found[root])
 
@@ -91,7 +114,7 @@ def _is_shared(revision: Revision, root: pathlib.Path, members: Sequence[pathlib
     if (today / _PLUG_AND_PLAY).exists():
         return False
     below = [member.relative_to(root) for member in members]
-    return node_locks.digest(root, below) == node_locks.digest(today, below)
+    return node_manifests.digest(root, below) == node_manifests.digest(today, below)
 
 
 def _share(revision: Revision, members: Sequence[pathlib.Path], *, may_link: bool) -> None:
@@ -101,7 +124,7 @@ def _share(revision: Revision, members: Sequence[pathlib.Path], *, may_link: boo
         checkouts.remove(own)  # an earlier attempt may have been cut short
         if not _has_packages(source.parent):
             continue
-        packages = node_locks.packages_in(source)
+        packages = node_manifests.packages_in(source)
         is_plain = not any(path.is_symlink() or path.name == _GLUE for path in packages)
         if may_link and is_plain and len(members) == 1:
             own.symlink_to(source)
@@ -119,10 +142,10 @@ def _install(revision: Revision, root: pathlib.Path, members: Sequence[pathlib.P
         (kept / environments.MADE).touch()
         _copy(folders, kept, revision.checkout)
         return
-    if lock := node_locks.lock_in(root):
-        revision.run(node_locks.INSTALLERS[lock.name], lock)
+    if lock := node_manifests.lock_in(root):
+        revision.run(node_manifests.INSTALLERS[lock.name], lock)
     else:
-        revision.run((node_locks.manager_of(revision.today(root)), "install"), root / MANIFEST)
+        revision.run((node_manifests.manager_of(revision.today(root)), "install"), root / MANIFEST)
     if (root / _PLUG_AND_PLAY).exists():  # it refers to Yarn's own cache
         return
     # Another command may have been faster, and a full disk only costs time later.
@@ -137,7 +160,7 @@ def _install(revision: Revision, root: pathlib.Path, members: Sequence[pathlib.P
 def _key(revision: Revision, root: pathlib.Path, members: Sequence[pathlib.Path]) -> str:
     """Return the name of an installation. Compiled addons depend on the release of Node.js."""
     platform = running.run(_PLATFORM, None).stdout if shutil.which(_PLATFORM[0]) else ""
-    declared = node_locks.digest(root, [member.relative_to(root) for member in members])
+    declared = node_manifests.digest(root, [member.relative_to(root) for member in members])
     return hashlib.sha256(f"{revision.name_of(root)} {declared} {platform}".encode()).hexdigest()[
         :16
     ]
@@ -155,7 +178,7 @@ def _workspace_packages(
     """Return the folder of each installed package that is a link to the revision's own code."""
     found = {}
     for member in members:
-        for link in node_locks.packages_in(member / MODULES):
+        for link in node_manifests.packages_in(member / MODULES):
             folder = link.resolve()
             if folder.is_relative_to(revision.checkout) and MODULES not in folder.parts:
                 found[str(link.relative_to(member / MODULES))] = folder
@@ -167,15 +190,15 @@ def _build(revision: Revision, names: Sequence[str], waiting: dict[str, pathlib.
     for name in names:
         if (folder := waiting.pop(name, None)) is None:
             continue
-        _build(revision, [*node_locks.dependencies(folder)], waiting)
-        manifest = node_locks.read(folder / MANIFEST)
+        _build(revision, [*node_manifests.dependencies(folder)], waiting)
+        manifest = node_manifests.read(folder / MANIFEST)
         entries = _paths([manifest.get("main"), manifest.get("exports")])
         today = revision.today(folder)
         if any(_has(today, entry) and not _has(folder, entry) for entry in entries):
             own = manifest.get("scripts") or ()
             if scripts := [script for script in ("build", "prepare") if script in own]:
-                root = node_locks.root_of(folder, revision.checkout)
-                manager = node_locks.manager_of(revision.today(root))
+                root = node_manifests.root_of(folder, revision.checkout)
+                manager = node_manifests.manager_of(revision.today(root))
                 revision.run((manager, "run", scripts[0]), folder / MANIFEST)
 
 

@@ -6,18 +6,20 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.revisions.dependencies import node_locks
-from fuzzfarm.harness.revisions.dependencies.revision import DependencyError, Mismatch
-from fuzzfarm.harness.revisions.dependencies.tests.projects import base_of, commit, run, write
+from fuzzfarm.harness.changes import checkout
+from fuzzfarm.harness.jobs.dependencies import node_manifests, node_packages
+from fuzzfarm.harness.jobs.dependencies.revision import DependencyError, Mismatch, revision_of
 from fuzzfarm.harness.revisions.revision_builds import Packages
+from fuzzfarm.harness.revisions.tests.checked_out import base_of, commit, run, write
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.toolkit.binaries import builds
 
 pytestmark = pytest.mark.integration
 NODE = Packages.NODE | Packages.NODE_WORKSPACE
-MANAGERS = ("npm", "pnpm@9.15.9", "yarn@1.22.22")
-INSTALL = {"npm": (), "pnpm": ("--no-frozen-lockfile",), "yarn": ()}
+MANAGERS = ("npm", "pnpm@9.15.9", "yarn@1.22.22", "bun@1.5.0")
+INSTALL = {"npm": (), "pnpm": ("--no-frozen-lockfile",), "yarn": (), "bun": ()}
 
 
 @pytest.fixture
@@ -68,6 +70,14 @@ def workspace(manager, ms_version):
     }
 
 
+def mismatches(tree, lock):
+    checkout.copy_of_working_tree.cache_clear()
+    copy = revision_of(
+        tree, tree, Home(tree.with_name("home")), tree.with_name("logs")
+    ).working_copy()
+    return {*node_packages.mismatches(copy, copy.checkout / lock.name)}
+
+
 def tarball(tree, release, source, name="tiny"):
     """Pack a release of a package into the project."""
     folder = tree.with_name(f"{name}-{release}")
@@ -81,17 +91,15 @@ def test_the_base_has_its_own_workspace_packages_and_versions(tree, manager):
     install(tree, manager)
     commit(tree)
     write(tree, {"packages/digest/index.js": exporting("today")})
-    if manager == "npm":
-        run(tree, "npm", "version", "2.0.0", "--no-git-tag-version")
     with base_of(tree, NODE, "packages/app", "shared") as app:
         assert (value(app, "@shop/digest"), version(app, "ms")) == ("base", "2.1.2")
     assert not tree.with_name("home").exists(), "equal lock files need no installation"
 
     write(tree, workspace(manager, "2.1.3"))
-    lock = node_locks.lock_in(tree)
-    before = lock.read_text()
+    lock = node_manifests.lock_in(tree)
+    before = lock.read_bytes()
     install(tree, manager)
-    assert [*node_locks.mismatches(lock, tree)] == []
+    assert mismatches(tree, lock) == set()
     for name in ("installed", "kept"):
         shutil.rmtree(tree.with_name("scratch"), ignore_errors=True)
         with base_of(tree, NODE, "packages/app", name) as app:
@@ -100,8 +108,9 @@ def test_the_base_has_its_own_workspace_packages_and_versions(tree, manager):
         shutil.rmtree(tree.with_name(name))
     assert version(tree / "packages/app", "ms") == "2.1.3"
 
-    lock.write_text(before)
-    assert {*node_locks.mismatches(lock, tree)} == {Mismatch("ms", "2.1.3", "2.1.2")}
+    write(tree, workspace(manager, "2.1.2"))
+    lock.write_bytes(before)
+    assert mismatches(tree, lock) == {Mismatch("ms", "2.1.3", "2.1.2")}
 
 
 def test_a_third_party_package_loads_the_workspace_package_of_the_base(tree):

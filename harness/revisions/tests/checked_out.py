@@ -4,6 +4,7 @@ import contextlib
 import json
 import subprocess
 
+from fuzzfarm.harness.jobs.dependencies.revision import revision_of
 from fuzzfarm.harness.revisions import revision_builds
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import git
@@ -37,6 +38,6 @@ def base_of(tree, packages, project="", name="base"):
     if not checkout.exists():
         git(tree, "clone", ".", str(checkout))
     home, scratch = Home(tree.with_name("home")), tree.with_name("scratch")
-    revision = revision_builds.revision_of(tree / project, checkout / project, home, scratch)
+    revision = revision_of(tree / project, checkout / project, home, scratch)
     with revision_builds.entered(revision, packages):
         yield checkout / project

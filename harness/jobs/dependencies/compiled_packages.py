@@ -12,7 +12,7 @@ import re
 import shutil
 from typing import Final
 
-from fuzzfarm.harness.revisions.dependencies.revision import (
+from fuzzfarm.harness.jobs.dependencies.revision import (
     DependencyError,
     Revision,
     attempt,

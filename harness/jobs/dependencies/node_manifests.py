@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.revisions.dependencies.revision import Mismatch, content_of
+from fuzzfarm.harness.jobs.dependencies.revision import Mismatch, content_of
 from fuzzfarm.targets.support import foreign_folders, git
 
 MANIFEST: Final = "package.json"
@@ -26,10 +26,6 @@ INSTALLERS: Final = {
 _DEPENDENCIES: Final = ("dependencies", "devDependencies", "optionalDependencies")
 _SETTINGS: Final = ("peerDependencies", "overrides", "resolutions", "pnpm", "workspaces")
 _PNPM_WORKSPACE: Final = "pnpm-workspace.yaml"
-_NAME: Final = r"(?:@[\w.-]+/)?[\w.-]+"
-_IN_PNPM_LOCK: Final = re.compile(rf"""[\s'"]/?({_NAME})@(\d+\.\d+\.\d+[\w.+-]*)""")
-"""The name and the version of a package. Bun writes them in the same way."""
-_IN_YARN_LOCK: Final = re.compile(rf'(?m)^"?({_NAME})@.*:\r?\n +version:? "?([\w.+-]+)')
 _RANGE: Final = re.compile(r"(\^|~|>=|=?)(\d+)\.(\d+)\.(\d+)")
 _FIXED_PARTS: Final = {"": 3, "=": 3, "~": 2, "^": 1, ">=": 0}
 """The number of leading parts of a version that each kind of range does not let grow."""
@@ -78,13 +74,8 @@ def root_of(folder: pathlib.Path, top: pathlib.Path) -> pathlib.Path:
 def digest(root: pathlib.Path, members: Sequence[pathlib.Path]) -> str:
     """Return a hash of all that decides an installation. `members` are relative to `root`."""
     lock = lock_in(root)
-    files = [root / _PNPM_WORKSPACE, *sorted(root.glob("patches/*.patch"))]
+    files = [root / _PNPM_WORKSPACE, *sorted(root.glob("patches/*.patch")), *filter(None, [lock])]
     declared: list[object] = []
-    if lock and (entries := read(lock).get("packages")):
-        # npm also lists the project's own version, which changes with each release.
-        declared.append({path: entry for path, entry in entries.items() if MODULES in path})
-    elif lock:
-        files.append(lock)
     for member in members:
         manifest = read(root / member / MANIFEST)
         keys = (*_DEPENDENCIES, *_SETTINGS, *(["name"] if member.parts else []))
@@ -110,45 +101,17 @@ def packages_in(modules: pathlib.Path) -> list[pathlib.Path]:
     return sorted((*modules.glob("[!.@]*"), *modules.glob("@*/*")))
 
 
-def mismatches(file: pathlib.Path, top: pathlib.Path) -> Iterator[Mismatch]:
-    """Yield each installed package whose version is not what a manifest or lock file asks for."""
-    folder = file.parent
-    if file.name == MANIFEST:
-        places = (folder / MODULES, root_of(folder, top) / MODULES)
-        for name, wanted in dependencies(folder).items():
-            version = next(filter(None, (_version(place / name) for place in places)), "")
-            if not _satisfies(version, wanted):
-                yield Mismatch(name, version, wanted)
-    elif file.name in INSTALLERS and file == lock_in(folder):
-        yield from _unlike_npm_lock(file) if file.suffix == ".json" else _unlike_text_lock(file)
+def mismatches(folder: pathlib.Path, top: pathlib.Path) -> Iterator[Mismatch]:
+    """Yield each installed package whose version a folder's manifest does not allow."""
+    places = (folder / MODULES, root_of(folder, top) / MODULES)
+    for name, wanted in dependencies(folder).items():
+        version = next(filter(None, (version_of(place / name) for place in places)), "")
+        if not _satisfies(version, wanted):
+            yield Mismatch(name, version, wanted)
 
 
-def _unlike_npm_lock(lock: pathlib.Path) -> Iterator[Mismatch]:
-    for path, entry in read(lock).get("packages", {}).items():
-        version = _version(lock.parent / path) if MODULES in path else ""
-        if version and version != entry.get("version", version):
-            yield Mismatch(path.rpartition(f"{MODULES}/")[2], version, entry["version"])
-
-
-def _unlike_text_lock(lock: pathlib.Path) -> Iterator[Mismatch]:
-    text = content_of(lock).decode(errors="replace")
-    locked: dict[str, set[str]] = {}
-    pattern = _IN_YARN_LOCK if lock.name == "yarn.lock" else _IN_PNPM_LOCK
-    for name, version in pattern.findall(text):
-        locked.setdefault(name, set()).add(version)
-    # pnpm's own folder keeps replaced versions, but nothing links to them.
-    for folder, _, names in foreign_folders.walk(lock.parent):
-        if MANIFEST not in names:
-            continue
-        for modules in (folder / MODULES, folder / MODULES / ".pnpm" / MODULES):
-            for package in packages_in(modules):
-                name = str(package.relative_to(modules))
-                version = _version(package) if MODULES in package.resolve().parts else ""
-                if version and version not in locked.get(name, [version]):
-                    yield from (Mismatch(name, version, each) for each in sorted(locked[name]))
-
-
-def _version(package: pathlib.Path) -> str:
+def version_of(package: pathlib.Path) -> str:
+    """Return the version of an installed package, or "" if it is absent."""
     return str(read(package / MANIFEST).get("version", "")).removeprefix("v")
 
 

@@ -16,6 +16,8 @@ from packaging.utils import canonicalize_name
 
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
+LOCK_FILES: Final = ("uv.lock", "poetry.lock", "pdm.lock", "Pipfile.lock", "pylock.toml")
+"""The lock files of Python projects. If a project has several, the first one counts."""
 REQUIREMENT_FILES: Final = (
     "requirements.txt",
     "requirements-dev.txt",
@@ -56,15 +58,20 @@ class ProjectLayout:
         return canonicalize_name(str(name or ""))
 
     @property
+    def lock(self) -> str:
+        """The name of the project's lock file, or empty if it has none."""
+        return next(filter(self.has, LOCK_FILES), "")
+
+    @property
     def is_locked(self) -> bool:
         """Whether a lock file determines the versions of the dependencies."""
-        return self.has("uv.lock", "poetry.lock")
+        return bool(self.lock)
 
     @property
     def uses_poetry(self) -> bool:
         """Whether Poetry manages the project."""
         declared = self.has("poetry.lock") or bool(self.table("tool", "poetry"))
-        return declared and not self.has("uv.lock")
+        return declared and self.lock in ("", "poetry.lock")
 
     @property
     def uses_uv(self) -> bool:

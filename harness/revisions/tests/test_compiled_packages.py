@@ -2,9 +2,9 @@
 
 import pytest
 
-from fuzzfarm.harness.revisions.dependencies.revision import DependencyError
-from fuzzfarm.harness.revisions.dependencies.tests.projects import base_of, commit, run, write
+from fuzzfarm.harness.jobs.dependencies.revision import DependencyError
 from fuzzfarm.harness.revisions.revision_builds import Packages
+from fuzzfarm.harness.revisions.tests.checked_out import base_of, commit, run, write
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 MAIN = """package main
