@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
+import re
 import shlex
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -60,6 +61,11 @@ class ActionInputs:
     diff_minutes: float = 1.0
     jobs: tuple[str, ...] = ()
     """The names of the jobs that mode `merge` expects, or none for those of `fuzz matrix`."""
+
+    @property
+    def has_consent(self) -> bool:
+        """Whether `select` names a server's address, which allows changes to that server's data."""
+        return any(re.search(r"://[^/?]*:[0-9]+", text) for text in self.select)
 
     @property
     def runs_jobs(self) -> bool:

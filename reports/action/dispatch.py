@@ -104,8 +104,7 @@ def _run(inputs: ActionInputs, arguments: list[str]) -> None:
 
 def _fuzz(inputs: ActionInputs) -> None:
     sys.stderr.write(f"the project runs with {entry.description()}\n")
-    # Replays need the access that the run had. A gate alone may pick applications by itself.
-    with confinement.relaxed(has_consent=inputs.mode != "gate" or bool(inputs.select)):
+    with confinement.relaxed(has_consent=inputs.has_consent):  # replays need the run's access
         outcome = step.work(inputs, os.environ)
     _set_outputs(workflow_output.outputs(inputs, outcome))
     workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", workflow_output.page(inputs, outcome))

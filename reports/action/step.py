@@ -192,7 +192,8 @@ def _run(
         code, last = follow("fuzz", "gate", *words, show=show)
     else:
         budget = () if inputs.minutes is None else ("--minutes", f"{inputs.minutes:g}")
-        code, last = follow("fuzz", "run", *words, *budget, "--yes", show=show)
+        consent = ("--yes",) if inputs.has_consent else ()
+        code, last = follow("fuzz", "run", *words, *budget, *consent, show=show)
     if code < 0:
         code = 128 - code
     open_home(inputs.home)  # again, because the run has listed the local files that it read

@@ -8,7 +8,7 @@ import yaml
 
 from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.reports.action import artifacts, native
-from fuzzfarm.reports.action.action_inputs import read, within_job_limit
+from fuzzfarm.reports.action.action_inputs import ActionInputs, read, within_job_limit
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.reports.tests.player import ROOT, Github
 from fuzzfarm.targets.discovery.registry import discover
@@ -178,3 +178,15 @@ def test_a_rust_job_ignores_python_files_and_keeps_its_build(server, tmp_path):
         second = hub.play(server, WORKFLOW)["fuzz"]
     assert (second.failed, second.outputs["corpus"]) == (False, "restored"), second.log
     assert "Failed to save" not in second.log
+
+
+@pytest.mark.parametrize(
+    ("select", "has_consent"),
+    [
+        ((), False),
+        (("shop.main:app", "path@wsgi://web:app", "kv@mine"), False),
+        (("kv@tcp://127.0.0.1:6379",), True),
+    ],
+)
+def test_only_an_address_in_the_selection_allows_changes_to_a_server(select, has_consent, tmp_path):
+    assert ActionInputs(select, "hunt", None, "none", "all", tmp_path).has_consent is has_consent
