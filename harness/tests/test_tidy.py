@@ -137,7 +137,9 @@ def test_every_binary_file_is_an_input() -> None:
     """This keeps a core dump or other program output from being committed by accident."""
     texts = {file.path for file in own_files()}
     others = {path.relative_to(ROOT).as_posix() for path in paths(ROOT)} - texts
-    inputs = re.compile(r"^corpus/|/accepted/\w+/regressions/|/data/|/seeds/|^docs/.*\.png$")
+    inputs = re.compile(
+        r"^corpus/|/accepted/\w+/regressions/|/(data|seeds|released)/|^docs/.*\.png$"
+    )
     assert [path for path in others if not inputs.search(path)] == []
 
 

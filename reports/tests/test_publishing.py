@@ -44,6 +44,7 @@ INDIRECT = {
 UNPUBLISHED = {
     "harness/commands/glue.py",
     "harness/commands/adapter_outlines.py",
+    "harness/commands/replay_many.py",
     "harness/commands/scaffold.py",
     "harness/corpora/archive/imported_packs.py",
     "harness/corpora/archive/measuring.py",
@@ -56,7 +57,7 @@ UNPUBLISHED = {
     "triage/export/function_calls.py",
     "triage/export/observation.py",
 }
-"""The modules that write only local state, names, numbers or finished packs."""
+"""The modules that write only local state, inputs, names, numbers or finished packs."""
 
 
 @pytest.fixture(scope="module")
