@@ -57,12 +57,12 @@ def with_meaning(input_path: pathlib.Path, data: bytes) -> bytes:
     path = input_path.absolute()
     is_kept = path.parent.parent.name == FOLDER or path.match("testdata/fuzz/*/*")
     try:
-        case = stored_cases.decoded(data, is_trusted=is_kept)
+        data = stored_cases.input_in(data, is_trusted=is_kept)
     except ValueError as error:
         raise FarmError(f"{input_path}: {error}; revert its last change") from None
-    if case is not None:
-        return case
-    return meanings.attached(data, read(path).meaning) if is_kept else data
+    if is_kept and meanings.meaning_of(data) is None:
+        return meanings.attached(data, read(path).meaning)
+    return data
 
 
 def write(input_path: pathlib.Path, record: InputRecord) -> None:

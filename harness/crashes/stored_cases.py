@@ -40,15 +40,15 @@ def encoded(data: bytes) -> bytes:
     return case_files.encoded(lines, data)
 
 
-def decoded(content: bytes, *, is_trusted: bool) -> bytes | None:
-    """Return the input with its meaning, or None for a file of another format.
+def input_in(content: bytes, *, is_trusted: bool) -> bytes:
+    """Return the input in a file with its meaning. A file of another format is its own input.
 
     A file that is not trusted loses the values whose rebuilding could run any code.
     Raise ValueError if a line is damaged.
     """
     file = case_files.decoded(content)
     if file is None:
-        return None
+        return content
     if not file.lines:
         raise ValueError("the test case has no steps")
     meaning = Meaning(choices=meanings.digest(file.decisions))

@@ -73,6 +73,9 @@ def test_a_converted_crash_fails_whatever_its_kit_generates(farm, kit, crash):
     shutil.rmtree(farm.home)
     assert farm.fuzz("replay", "copy", kit).code == 1
     assert farm.fuzz("run", kit, *SHORT).code == 1
+    shutil.rmtree(farm.home)
+    farm.triage("import", "copy", "--on", kit)
+    assert [each.id for each in stored(farm)] == [crash]
     fix(farm, kit)
     assert farm.fuzz("replay", "copy", kit).code == 0
 

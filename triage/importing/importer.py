@@ -12,7 +12,7 @@ import re
 import shlex
 from collections.abc import Iterable
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import rulings, stored_cases
 from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.crash import (
     AS,
@@ -191,8 +191,8 @@ class CrashImporter:
         with replaying(self._home, job) as replayer:
             for entry in self._inputs:
                 try:
-                    data = entry.content()
-                except RefusedError as error:
+                    data = stored_cases.input_in(entry.content(), is_trusted=self._is_trusted)
+                except (RefusedError, ValueError) as error:
                     account.refused.append(SkippedItem(entry.label, str(error)))
                     continue
                 run = run_of(job, data)

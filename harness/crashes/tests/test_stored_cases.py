@@ -25,25 +25,25 @@ SAVED = {
 @pytest.mark.parametrize("way", SAVED)
 def test_a_file_gives_its_meaning_back(meaning, way):
     content = SAVED[way](stored_cases.encoded(attached(DECISIONS, meaning)))
-    data = stored_cases.decoded(content, is_trusted=True)
+    data = stored_cases.input_in(content, is_trusted=True)
     assert (data, meaning_of(data)) == (DECISIONS, meaning)
 
 
 def test_a_file_from_elsewhere_runs_no_code_of_its_own():
     content = stored_cases.encoded(attached(DECISIONS, STEPS))
-    meaning = meaning_of(stored_cases.decoded(content, is_trusted=False))
+    meaning = meaning_of(stored_cases.input_in(content, is_trusted=False))
     assert [value.source for value in meaning.values()] == ["'a'", ""]
 
 
 @pytest.mark.parametrize("content", [b"", b"calls 1\nnew 3\n", b"test case 10\n", DECISIONS])
 def test_other_inputs_are_no_test_cases(content):
-    assert stored_cases.decoded(content, is_trusted=True) is None
+    assert stored_cases.input_in(content, is_trusted=True) is content
 
 
 @pytest.mark.parametrize("lines", [b"", b'{"rule": "add"', b'{"arguments": 3}', b"{" * 9999])
 def test_a_damaged_file_is_rejected(lines):
     with pytest.raises(ValueError, match="test case"):
-        stored_cases.decoded(b"test case 1\n" + lines, is_trusted=True)
+        stored_cases.input_in(b"test case 1\n" + lines, is_trusted=True)
 
 
 @pytest.mark.parametrize(
