@@ -236,9 +236,11 @@ class Push:
 
 
 def require_local_inputs(home: Home) -> None:
-    """Raise FarmError if a state directory has lost all the inputs that it has pulled or pushed."""
-    has_inputs = any(local_corpus.files(home, key) for key in local_corpus.keys(home))
-    if imported_packs.read(home) and not has_inputs:
+    """Raise FarmError if a state directory has lost the folders that it has pulled or pushed.
+
+    An empty folder shows that its inputs were deleted on purpose, as those of a private crash are.
+    """
+    if imported_packs.read(home) and not local_corpus.keys(home):
         raise FarmError(
             f"{home.root} has no inputs left, so --prune would empty the remote: restore them with "
             "`fuzz corpus pull`, or delete the remote yourself"
