@@ -35,7 +35,9 @@ def prepare(
 ) -> environment.ProjectInterpreter:
     """Install the project as the action does, without the rest of a workflow."""
     monkeypatch.chdir(project.write(folder / "project"))
-    variables = {key: it for key, it in os.environ.items() if not key.startswith(OWN)}
+    for key in [key for key in os.environ if key.startswith(OWN)]:
+        monkeypatch.delenv(key)  # Poetry would report the tests' environment as the project's
+    variables = dict(os.environ)
     variables |= {f"FUZZFARM_{key.upper()}": it for key, it in project.inputs.items()}
     venv.create(folder / "bare", symlinks=True)
     variables["PATH"] = f"{folder}/bare/bin:{variables['PATH']}"

@@ -32,6 +32,7 @@ from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ENGINE_ROWS, ROWS
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.toolkit.case_files import decisions_in
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
 
@@ -148,11 +149,12 @@ def test_show(project):
 
 @pytest.mark.core_cases("api", "libfuzzer", "subject")
 def test_minimize(project):
-    before = project.data
+    before = decisions_in(project.data)
     project.type(f"triage minimize {project.crash} --seconds 200")
-    assert len(project.data) <= len(before)
+    after = decisions_in(project.data)
+    assert len(after) <= len(before)
     # A program ends with the grounds of its rank, which must survive but are no part of the call.
-    calls, _, grounds = project.data.partition(b',"grounds":')
+    calls, _, grounds = after.partition(b',"grounds":')
     assert len(calls) <= project.row.minimal_bytes
     assert grounds == before.partition(b',"grounds":')[2]
     assert project.stored["state"] == "minimized"
