@@ -119,9 +119,13 @@ def blocks() -> int:
     return 0 if _sandbox is None else _sandbox.blocks
 
 
-def forbid_programs() -> None:
-    """Block the start of any program from now on, if this process is isolated."""
-    if _sandbox is not None:
+def forbid_programs(*, is_named: bool = False) -> None:
+    """Block the start of any program from now on, if this process is isolated.
+
+    A function or class that `is_named` by the user may start programs, which inherit the sandbox,
+    unless it has the option `--isolated`.
+    """
+    if _sandbox is not None and (not is_named or _sandbox.policy.has_isolating_option):
         _sandbox.forbid_programs()
 
 

@@ -54,7 +54,8 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
 
     @functools.cache
     def isolate() -> None:
-        confinement.forbid_programs()  # an import may start one, as `ctypes.util` does
+        # An import may start a program, as `ctypes.util` does.
+        confinement.forbid_programs(is_named=not calls.settings.is_package)
 
     def run(data: bytes, subject: Any) -> None:
         isolate()
