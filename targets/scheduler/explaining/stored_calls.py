@@ -12,7 +12,7 @@ from fuzzfarm.targets.scheduler.interface import Behavior
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts
 from fuzzfarm.targets.toolkit.stored_calls import Player, StoredCall, UnfitCallError
 
-_OTHER_STEPS: Final = ("create", "wait", "run_due", "behave", "reopen", "close")
+_OTHER_STEPS: Final = ("create", "wait", "run_due", "behave", "look", "reopen", "close")
 """The steps that need no method of their own."""
 
 
