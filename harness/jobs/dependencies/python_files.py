@@ -6,6 +6,7 @@ Lock files are only compared. Their content is left to the package managers.
 from __future__ import annotations
 
 import contextlib
+import json
 import pathlib
 import re
 import tomllib
@@ -89,6 +90,14 @@ def differ(file: pathlib.Path, one: bytes, other: bytes) -> bool:
     if file.name == MANIFEST:
         return _dependency_tables(texts[0]) != _dependency_tables(texts[1])
     return _COMMENT.sub("", texts[0]).split() != _COMMENT.sub("", texts[1]).split()
+
+
+def selecting_lines(file: pathlib.Path) -> set[str]:
+    """Return the lines of a file that may name its packages."""
+    text = text_of(file)
+    if file.name == MANIFEST:
+        text = json.dumps(_dependency_tables(text), indent=0, default=str)
+    return set(text.splitlines())
 
 
 def names_in(text: str) -> set[str]:

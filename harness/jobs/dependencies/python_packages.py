@@ -21,7 +21,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name, canonicalize_version
 
 from fuzzfarm.harness.jobs import environments
-from fuzzfarm.harness.jobs.dependencies import python_files, python_managers
+from fuzzfarm.harness.jobs.dependencies import python_additions, python_files, python_managers
 from fuzzfarm.harness.jobs.dependencies.python_files import MAIN_LIST, MANIFEST
 from fuzzfarm.harness.jobs.dependencies.python_installed import Installed
 from fuzzfarm.harness.jobs.dependencies.python_managers import Request
@@ -46,7 +46,7 @@ _MOST_VARIANTS: Final = 16
 
 def import_path(revision: Revision) -> list[str]:
     """Return the folders with the revision's own packages, or raise BuildError."""
-    found = []
+    found, all_changed = [], []
     for folder in revision.around_project():
         changed = [
             file
@@ -57,6 +57,9 @@ def import_path(revision: Revision) -> list[str]:
             is_done(record := revision.checkout / _RECORD)  # it repeats an earlier failure
             with attempt(record):
                 found += _provide(revision, folder, changed)
+            all_changed += changed
+    if all_changed:
+        found += python_additions.hiding(revision, all_changed, found)
     return found
 
 

@@ -4,6 +4,7 @@ import functools
 import hashlib
 import http.server
 import os
+import pkgutil
 import shutil
 import sys
 import threading
@@ -13,9 +14,9 @@ import pytest
 
 from fuzzfarm.harness.changes import checkout
 from fuzzfarm.harness.changes.changed_files import since
-from fuzzfarm.harness.jobs.dependencies import python_files, python_packages
+from fuzzfarm.harness.jobs.dependencies import python_additions, python_files, python_packages
 from fuzzfarm.harness.jobs.dependencies.python_installed import Installed
-from fuzzfarm.harness.jobs.dependencies.revision import DependencyError
+from fuzzfarm.harness.jobs.dependencies.revision import DependencyError, Revision
 from fuzzfarm.harness.revisions import revision_builds, upgrades
 from fuzzfarm.harness.revisions.revision_builds import Packages
 from fuzzfarm.harness.revisions.tests.checked_out import base_of, commit, run, write
@@ -64,7 +65,7 @@ def publish(folder, release, source, package="tiny"):
     files = {
         "METADATA": f"Metadata-Version: 2.1\nName: {package}\nVersion: {release}\n",
         "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
-        "RECORD": "",
+        "RECORD": f"{package}.py,,\n",
     }
     with zipfile.ZipFile(wheel, "w") as archive:
         archive.writestr(f"{package}.py", source)
@@ -96,10 +97,11 @@ class Shop:
         for name, value in (self.public | self.caches).items():
             monkeypatch.setenv(name, value)
 
-    def lock(self, form, release):
+    def lock(self, form, release, package="tiny"):
         files, command = FORMS[form]
         for name, text in files.items():
-            write(self.tree, {name: text.replace("INDEX", self.index).replace("RELEASE", release)})
+            filled = text.replace("INDEX", self.index).replace("RELEASE", release)
+            write(self.tree, {name: filled.replace("tiny", package)})
         if command:
             program, *words = command.split()
             if program != "uv":
@@ -265,6 +267,69 @@ def test_the_gate_fails_only_for_the_upgrade_that_brings_a_bug(shop, before, aft
     done = shop.gate()
     assert (done.code, "as new, because" in done.stderr) == (code, False), done
     assert ("old (the base has it too)" in done.stdout) == (code == 0)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("form", ["uv", "poetry", "pipenv", "pins", "included"])
+def test_the_base_lacks_a_package_that_the_change_has_added(shop, form):
+    shop.lock(form, "1.0", "other")
+    commit(shop.tree)
+    shop.lock(form, "2.0")
+    shop.install("2.0")
+    with pytest.raises(AssertionError, match="No module named 'tiny'"):
+        shop.of_base()
+
+
+@pytest.mark.integration
+def test_the_gate_fails_for_an_added_package_that_old_code_prefers(shop):
+    optional = LIBRARY.replace("import tiny", "try: import tiny\nexcept ImportError: tiny = None")
+    write(shop.tree, {"rows.py": optional.replace("(text)\n", "(text) if tiny else text[:1]\n")})
+    shop.lock("uv", "1.0", "other")
+    commit(shop.tree)
+    shop.lock("uv", "2.0")
+    shop.install("2.0")
+    done = shop.gate()
+    assert (done.code, "as new, because" in done.stderr) == (1, False), done
+
+
+WEB = "Provides-Extra: all\nRequires-Dist: core\nRequires-Dist: quick; extra == 'all'"
+DISTRIBUTIONS = {
+    "web": {"METADATA": WEB, "RECORD": "web/__init__.py,,"},
+    "core": {"RECORD": "core.py,,"},
+    "quick": {"METADATA": "Requires-Dist: simd", "RECORD": "quick/__init__.py,,\nquick/a.py,,"},
+    "simd": {"RECORD": "_simd.abi3.so,,"},
+    "plugin": {"entry_points.txt": "[pytest11]\na = plugin", "RECORD": "plugin.py,,"},
+    "space-part": {"RECORD": "space/part/__init__.py,,"},
+    "backport": {"RECORD": "dataclasses.py,,"},
+    "copied": {"RECORD": "copied.py,,"},
+}
+
+
+@pytest.mark.parametrize(
+    ("before", "added", "expected"),
+    [
+        ("web", "quick", {"quick", "_simd"}),
+        ("web", "web[all]", {"quick", "_simd"}),
+        ("simd", "quick", {"quick"}),
+        ("", "web", {"web", "core"}),
+        ("web", "core", set()),
+        ("web[all]", "quick", set()),
+        ("", "plugin space-part backport copied packaging uninstalled", set()),
+    ],
+)
+def test_only_packages_that_the_base_can_do_without_are_hidden(
+    tmp_path, monkeypatch, before, added, expected
+):
+    for name, files in DISTRIBUTIONS.items():
+        metadata = f"Name: {name}\nVersion: 1\n{files.get('METADATA', '')}"
+        write(tmp_path / f"site/{name}-1.dist-info", files | {"METADATA": metadata})
+    monkeypatch.syspath_prepend(tmp_path / "site")
+    tree, base = tmp_path / "tree", tmp_path / "base"
+    write(base, {"requirements.txt": before, "src/copied.py": ""})
+    write(tree, {"requirements.txt": "\n".join([before, *added.split()])})
+    revision = Revision(tree, base, base, tmp_path, tmp_path)
+    folders = python_additions.hiding(revision, [base / "requirements.txt"], [])
+    assert {module.name for module in pkgutil.iter_modules(folders)} == expected
 
 
 @pytest.mark.integration
