@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import os
+import time
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
 from fuzzfarm.targets.kv.subjects.dialect_connection import Adapted
 from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
@@ -18,6 +20,8 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 REDIS: Final = Dialect()
 """The dialect of the built-in subjects, which are not probed."""
+_RELEASE_S: Final = 2.0
+"""The time for which a busy server may still count closed connections against its limit."""
 
 
 class NumberedConnections:
@@ -40,8 +44,14 @@ class NumberedConnections:
     def connect_up_to(self, count: int) -> list[Talk]:
         """Open as many of `count` connections as the server's limit allows."""
         talks: list[Talk] = []
-        while len(talks) < count and (talk := self._connect_if_served()) is not None:
-            talks.append(talk)
+        end_s = time.monotonic() + deadlines.scaled(_RELEASE_S)
+        while len(talks) < count:
+            if (talk := self._connect_if_served()) is not None:
+                talks.append(talk)
+            elif len(talks) < 2 and time.monotonic() < end_s:  # no race shows with one client
+                time.sleep(0.05)
+            else:
+                break
         return talks
 
     def _connect_if_served(self) -> Talk | None:

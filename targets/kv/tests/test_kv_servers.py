@@ -7,6 +7,7 @@ import json
 import pathlib
 import re
 import sys
+import types
 
 import pytest
 
@@ -20,7 +21,7 @@ from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.checks.stress import scenarios
 from fuzzfarm.targets.kv.checks.wire import check as wire
 from fuzzfarm.targets.kv.explaining import servers
-from fuzzfarm.targets.kv.subjects import adapters
+from fuzzfarm.targets.kv.subjects import adapters, connections
 from fuzzfarm.targets.kv.subjects.reference import reference
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.broken_servers import starter
@@ -247,6 +248,18 @@ def test_each_race_is_a_failure_that_states_its_frequency(open_pair, attach):
 
     assert [summary.split()[1] for summary in found] == ["DEL", "GETSET", "SETNX"]
     assert re.fullmatch(r".*atomic: (\d to )?\d winners in [\d,]+ of [\d,]+ keys", found[2])
+
+
+def test_bursts_wait_for_a_server_that_still_counts_closed_connections(open_pair, monkeypatch):
+    pair = open_pair("clients=3", "races=SETNX")
+    pair.networked.clear()
+    held = pair.networked.connect_up_to(2)
+    clock = types.SimpleNamespace(monotonic=lambda: 0, sleep=lambda _: held and held.pop().close())
+    monkeypatch.setattr(connections, "time", clock)
+
+    (found,) = failures(bursts.check, b"writes 0.1", pair)
+
+    assert "SETNX is not atomic" in found
 
 
 def test_a_race_that_pipelines_conceal_is_found():
