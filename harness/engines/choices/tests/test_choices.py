@@ -10,6 +10,7 @@ import pytest
 from hypothesis.database import choices_from_bytes
 
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
+from fuzzfarm.targets.toolkit import case_files
 
 pytestmark = pytest.mark.integration
 
@@ -48,9 +49,9 @@ def crash(farm: Farm) -> dict[str, Any]:
 
 
 def stored(farm: Farm) -> bytes:
-    """Return the input of the only stored crash."""
+    """Return the generator's decisions for the only stored crash."""
     (path,) = (farm.home / "crashes").glob("*/input")
-    return path.read_bytes()
+    return case_files.decisions_in(path.read_bytes())
 
 
 @pytest.mark.nightly
