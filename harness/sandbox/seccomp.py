@@ -254,8 +254,8 @@ class Monitor:
         def is_private() -> bool:
             return packed is not None and self._stays_private(pid, descriptor, "::1") is not False
 
-        if isinstance(local, str) and not local.startswith(("/", "\0")):
-            local = os.path.realpath(f"/proc/{pid}/cwd/{local}")
+        if isinstance(local, str):
+            local = _path_for(pid, local)
         is_resolver = local == DNS_PORT or str(local).startswith(_RESOLVER)
         if is_resolver and client.has_servers:
             return 0  # many servers connect to it at their start, and it holds no data
@@ -342,6 +342,15 @@ def _unix_path(raw: bytes) -> str | None:
     if raw[:2] != struct.pack("=H", socket.AF_UNIX):
         return None
     return os.fsdecode(raw[2:3] + raw[3:].partition(b"\0")[0])  # an abstract name begins with NUL
+
+
+def _path_for(pid: int, path: str) -> str:
+    """Return a socket's path in a form that means the same here as in the process that uses it."""
+    if path.startswith("/proc/self/"):
+        return os.path.realpath(path.replace("self", str(pid), 1))
+    if path.startswith(("/", "\0")):
+        return path
+    return os.path.realpath(f"/proc/{pid}/cwd/{path}")
 
 
 def _memory(pid: int, pointer: int, size: int) -> bytes:

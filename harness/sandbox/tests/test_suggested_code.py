@@ -161,3 +161,16 @@ def test_a_function_reaches_a_server_that_it_has_started(farm, tmp_path):
 def test_isolation_is_rejected_for_a_selection_that_would_ignore_it(farm):
     done = farm.fuzz("run", "rows:parse", "resp", "--isolated")
     assert (done.code, "and not to resp" in done.line) == (2, True)
+
+
+def test_a_crash_is_minimized_although_its_module_starts_a_thread(farm):
+    """Such a process cannot fork, so it starts anew, and confines itself a second time."""
+    (farm.project / "rows/__init__.py").write_text(
+        "import threading\n"
+        "threading.Thread(target=threading.Event().wait, daemon=True).start()\n"
+        "def parse(text: str):\n"
+        "    return text.split(',')[1]\n"
+    )
+    assert farm.fuzz("run", "rows:parse", *SHORT).code == 1
+    done = farm.triage("minimize", *farm.crashes, "--seconds", "5")
+    assert (done.code, "blocked" in done.stderr) == (0, False), done
