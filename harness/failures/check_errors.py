@@ -24,9 +24,7 @@ from fuzzfarm.harness.failures.ownership import is_standard
 LEAST_RECURSION: Final = 50
 """The number of a check's frames from which they can be a recursion."""
 SHOWN_CALLS: Final = 4
-_CHECK: Final = re.compile(
-    r"fuzzfarm\.targets\.(?!frontends\.|support\.libraries\.|(.*\.)?tests\.)"
-)
+_CHECK: Final = re.compile(r"fuzzfarm\.targets\.(?!frontends\.|\w+\.libraries\.|(.*\.)?tests\.)")
 _RUNNER: Final = re.compile(
     r"(fuzzfarm\.(harness|targets\.support\.libraries)\.(?!(.*\.)?tests\.)|hypothesis|__main__$)"
 )

@@ -62,8 +62,9 @@ class Job:
 
     @property
     def has_contract(self) -> bool:
-        """Whether the subject is today's version of a function or class for a built-in target."""
-        return bool(self.selected.subject.of_target) and self.selected.version is None
+        """Whether the subject is today's version of the user's function or class for a target."""
+        item = self.selected
+        return bool(item.subject.of_target) and item.is_users and item.version is None
 
     @property
     def contract(self) -> Contract:

@@ -266,7 +266,7 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     given = argument if subject.described is None else subject.described.settings
 
     def adapt() -> Any:
-        return awaiting.made(make(given) if subject.argument else make())
+        return awaiting.made(make(given) if subject.argument or subject.shipped else make())
 
     try:
         with _guard_of_samples(subject, adapt):

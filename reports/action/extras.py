@@ -84,7 +84,7 @@ def _extras_of(item: Selected) -> Iterator[str]:
     if not has_engine(item):
         yield _EXTRAS[str(item.check.engine_requires)]
     # The project has to install what its own code requires.
-    is_built_in = item.found.built_in and item.subject.described is None
+    is_built_in = not item.is_users
     if is_built_in and item.found.name in USE_OPTIONAL_PACKAGES:
         yield "subjects"
     for requirement in check_requirements(item.subject):

@@ -98,7 +98,7 @@ def _of_subjects(found: Found, adapted: dict[str, Any]) -> Iterator[str]:
                     requirements.read(text)
             if subject.pins and subject.package is None:
                 yield f"{found.name}@{name}: has pins but no package: set its `package`"
-            if requirements.check_requirements(subject) or subject.argument:
+            if requirements.check_requirements(subject) or subject.argument or subject.shipped:
                 continue
             make = registry.adapter(found, name)
         except (FarmError, InvalidSpecifier) as invalid:

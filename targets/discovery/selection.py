@@ -46,7 +46,8 @@ class Selected:
     @property
     def is_users(self) -> bool:
         """Whether the user wrote the target, or named the code that a built-in target runs."""
-        return not self.found.built_in or self.subject.described is not None
+        is_named = self.subject.described is not None and not self.subject.shipped
+        return is_named or not self.found.built_in
 
     @property
     def program(self) -> ProgramSettings | None:
@@ -488,7 +489,10 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
         names = [name for name in names if not subjects[name].argument]
     if pattern.subject is None:
         default = next((name for name, item in subjects.items() if not item.argument), None)
-        names = [name for name in names[:1] if not pattern.fault or name == default]
+        if pattern.fault:
+            names = [name for name in names if name == default]
+        else:
+            names = [name for name in names if name in found.target.defaults] or names[:1]
     if pattern.version is not None:
         names = [name for name in names if _has_versions(pattern, found, name)]
     named = (

@@ -75,14 +75,15 @@ def _is_kit(item: Selected) -> bool:
 
 def _is_in_own_file(item: Selected) -> bool:
     subject = item.subject
-    return bool(subject.of_target) and not subject.package and len(subject.instrument) > 1
+    is_local = item.is_users and bool(subject.of_target) and not subject.package
+    return is_local and len(subject.instrument) > 1
 
 
 def _owners(item: Selected, inventory: Inventory) -> list[str]:
     subject = item.subject
     if subject.argument and not subject.of_target:
         return [OWN]  # a server or an application
-    if not subject.of_target and not requirements.is_third_party(subject):
+    if not item.is_users and not requirements.is_third_party(subject):
         return [REFERENCE]
     tops = {module.partition(".")[0] for module in subject.instrument} - {"fuzzfarm"}
     packages = {package.name.partition(".")[0] for package in inventory.public_packages}

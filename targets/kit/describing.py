@@ -1,4 +1,4 @@
-"""Describes the subject `code://MODULE:NAME` to the supervisor, which does not import it."""
+"""Describes a function or class under test to the supervisor, which does not import it."""
 
 from __future__ import annotations
 
@@ -31,6 +31,7 @@ from fuzzfarm.targets.toolkit.references import load
 
 _NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
 MEMORY_MIB: Final = 1024
+_LIMITS: Final = {**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB}
 _BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
 """The modules through which an adapter reaches code in another language."""
 _ERRORS: Final = ("allow", "only_allow")
@@ -42,11 +43,36 @@ _METHODS: Final = "methods"
 
 def describe(subject: Subject, argument: str) -> Subject:
     """Complete a target's `code` subject. Raise FarmError for a wrong name or declaration."""
-    found = _described(subject, argument)
+    return _without_unfit_checks(_described(subject, argument))
+
+
+def describe_shipped(subject: Subject) -> Subject:
+    """Complete a built-in subject that is tested like the user's code."""
+    text, options = user_code.split_options(subject.shipped)
+    name = names.required(text)
+    declared, entry = _declarations(subject, name, options)
+    facts = Described(
+        project=subject.package or "reference",
+        settings={
+            **entry,
+            "module": name.module,
+            "qualname": name.qualname,
+            # Compiled code has no frames, so its exceptions appear in those of the adapter.
+            "own": list(dict.fromkeys((name.module, *subject.instrument))),
+            "declarations": features.declarations(declared),
+        },
+        limits=_LIMITS,
+        reserves_memory=subject.reserves_memory,
+    )
+    by_name = _by_name(subject, declared, entry)
+    return _without_unfit_checks(dataclasses.replace(subject, described=facts, by_name=by_name))
+
+
+def _without_unfit_checks(subject: Subject) -> Subject:
     if subject.unfit_checks is None:
-        return found
-    unfit = load(subject.unfit_checks)(found.described)
-    return dataclasses.replace(found, without_checks={**found.without_checks, **unfit})
+        return subject
+    unfit = load(subject.unfit_checks)(subject.described)
+    return dataclasses.replace(subject, without_checks={**subject.without_checks, **unfit})
 
 
 def _described(subject: Subject, argument: str) -> Subject:
@@ -73,7 +99,7 @@ def _described(subject: Subject, argument: str) -> Subject:
             ),
             "declarations": features.declarations(declared),
         },
-        limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
+        limits=_LIMITS,
         folders=import_folders,
         source=function.described.source,
         definition=function.described.definition,
@@ -134,7 +160,7 @@ def _of_program(
             program_settings.SETTING: program.to_record(),
             program_settings.INTERFACES: subject.interfaces,
         },
-        limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
+        limits=_LIMITS,
     )
     return dataclasses.replace(
         subject,

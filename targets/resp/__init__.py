@@ -3,11 +3,21 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.resp.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Subject, Target, code_subject
+from fuzzfarm.targets.toolkit.kinds import (
+    CODE,
+    Fuzz,
+    Subject,
+    Target,
+    code_subject,
+    shipped_subject,
+)
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
 GRAMMAR = "fuzzfarm.targets.resp.inputs.stream_grammar:GRAMMAR"
+YOURS = code_subject(
+    "resp", "your parser: parse(bytes), or a class with feed(bytes)", has_examples=True
+)
 PARSERS = (
     "reference",
     "redis-py",
@@ -60,13 +70,12 @@ TARGET = Target(
             requires=("redis>=5", "hiredis>=3"),
             pins={">=5": ("hiredis>=3",)},
         ),
-        "hiredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.hiredis:hiredis",
-            summary="hiredis, a C parser for RESP2 and RESP3",
+        "hiredis": shipped_subject(
+            YOURS,
+            "fuzzfarm.targets.resp.libraries.hiredis:Parser?resp3",
+            "hiredis, a C parser for RESP2 and RESP3",
             package="hiredis",
-            # C code produces no coverage. The reference parser reads the same bytes (see
-            # `Implementation.guide`), and its coverage guides the fuzzer.
-            instrument=("fuzzfarm.targets.resp.reference.parser",),
+            instrument=("hiredis",),
             requires=("hiredis>=3",),
         ),
         "fakeredis": Subject(
@@ -101,9 +110,7 @@ TARGET = Target(
             # The check also runs these clients with the C parser, hiredis.
             pins={"<5": ("async-timeout>=4",), ">=5": ("hiredis>=3",)},
         ),
-        CODE: code_subject(
-            "resp", "your parser: parse(bytes), or a class with feed(bytes)", has_examples=True
-        ),
+        CODE: YOURS,
     },
     faults=FAULTS,
     explainer="fuzzfarm.targets.resp.explaining.explainer:EXPLAINER",

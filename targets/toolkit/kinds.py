@@ -191,6 +191,8 @@ class Subject:
     """A reference to the `Interface` records through which a program can be the user's code."""
     kit: Reference | None = None
     """A reference to the kit that tests the user's code, if the target is written as one."""
+    shipped: str = ""
+    """The `MODULE:NAME?DECLARATIONS` of code in the farm that is tested like the user's code."""
 
 
 class Running:
@@ -212,6 +214,8 @@ DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"
 """The `Subject.describe` of the subject `server://NAME`."""
 DESCRIBE_CODE: Final = "fuzzfarm.targets.kit.describing:describe"
 """The `Subject.describe` of the subject `code://MODULE:NAME`."""
+DESCRIBE_SHIPPED: Final = "fuzzfarm.targets.kit.describing:describe_shipped"
+"""The function that completes a subject which has `Subject.shipped`."""
 CODE: Final = "code"
 """The name of that subject, which users select as `TARGET@MODULE:NAME`."""
 OBJECT: Final = "MODULE:APP"
@@ -258,6 +262,17 @@ def kit_subject(target: str, kit: Reference, summary: str, inputs: Inputs | None
         examples=f"{kit}.examples",
         interfaces=f"{kit}.interfaces",
         kit=kit,
+    )
+
+
+def shipped_subject(code: Subject, name: str, summary: str, **fields: Any) -> Subject:
+    """Return a built-in subject that gets the same checks as the user's code, which is `code`.
+
+    `name` is the function or class, with its declarations, as a user would write it after `@`. For
+    a library, it is a short adapter, and `fields` has its `package`, `instrument` and `requires`.
+    """
+    return dataclasses.replace(
+        code, shipped=name, summary=summary, argument="", describe=None, **fields
     )
 
 
@@ -687,7 +702,7 @@ def for_subject(check: Check, subject: Subject) -> Check:
 class Target:
     """A set of subjects (implementations under test) and the checks that run against them.
 
-    Both are mappings by name. The first subject is the default.
+    Both are mappings by name. The first subject is the default, unless `defaults` names others.
     """
 
     subjects: Mapping[str, Subject]
@@ -707,6 +722,8 @@ class Target:
     """
     explainer: str | None = None
     """The reference to the `Explainer` that turns the target's failures into calls."""
+    defaults: tuple[str, ...] = ()
+    """The subjects that a run tests if neither its selection nor the settings name any."""
 
     def subject(self, spelling: str) -> Subject:
         """Return the subject for a name such as `reference`, `reference+FAULT` or `tcp://ARGUMENT`.
@@ -716,6 +733,9 @@ class Target:
         """
         made = spelled(spelling)
         found = self.subjects[made.name]
+        if found.shipped:
+            completed: Subject = load(DESCRIBE_SHIPPED)(found)
+            return completed
         if found.describe is not None and made.argument:
             # All targets share these functions, which therefore need to know the subject.
             context = (found,) if found.describe in (DESCRIBE_SERVER, DESCRIBE_CODE) else ()
