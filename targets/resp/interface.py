@@ -1,30 +1,22 @@
 """The interface of a RESP parser, and the features that it can declare.
 
-Each adapter in `subjects/` returns an `Implementation`, which is all that a check knows. A built-in
-adapter converts the parser's values to frames. Any other parser has a `Style`, which locates the
-parts of a frame in its values.
+The adapter in `subjects/code.py` returns an `Implementation`, which is all that a check knows. Its
+`Style` locates the parts of a frame in the parser's values.
 """
 
 from __future__ import annotations
 
 import dataclasses
 import enum
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fuzzfarm.targets.resp.inputs.flaws import Flaw
-from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
-from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit import attempts, notes
-from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.kit.readers import Reader
-
-_RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
-
 
 COMMANDS: Final = "commands"
 REPLIES: Final = "replies"
@@ -59,7 +51,9 @@ class Trait(enum.StrEnum):
     BIG_NUMBERS = "big-numbers"
     """The parser reads big numbers, which begin with `(`."""
     BULK_ERRORS = "bulk-errors"
-    """The parser returns or raises a bulk error, which begins with `!`, with its text."""
+    """The parser returns or raises a bulk error, which begins with `!`, with its text. A parser
+    that reads the rest of RESP3 owes this, unless you list it in `lacks`.
+    """
     VERBATIM_STRINGS = "verbatim-strings"
     """The parser reads verbatim strings, which begin with `=`."""
     MAPS = "maps"
@@ -111,26 +105,12 @@ class Features:
     linear: bool = feature(False, needs_python=True)
 
 
-RESP2: Final = Features(linear=True)
-RESP3: Final = Features(resp3=True, linear=True)
-
-
-class IncrementalParser(Protocol):
-    """The incremental parser of one connection."""
-
-    def feed(self, chunk: bytes) -> list[Frame]:
-        """Consume `chunk` and return the frames that it completes.
-
-        Raise ProtocolError for any error that the parser documents.
-        """
-
-
 @dataclasses.dataclass(slots=True)  # not frozen, because that would cost 3 % of an execution
 class ParseOutcome:
     """The values that a parser returned for one stream, and its error message if it failed."""
 
     frames: tuple[Any, ...]
-    """One `Frame` for each frame, or a value of any class unless the parser `is_exact`."""
+    """One value of any class for each frame."""
     error: str | None
     raised: object = dataclasses.field(default=None, repr=False)
     """The exception itself, if it may be an error reply."""
@@ -142,7 +122,7 @@ Layout = tuple[tuple[int, ...], bool | None]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Style:
-    """The way in which a parser represents frames, if it has classes of its own."""
+    """The way in which a parser represents frames."""
 
     is_plain: bool = False
     """Whether its values hold nothing but the data of the frames."""
@@ -168,6 +148,8 @@ class Style:
     tags: frozenset[bytes] = frozenset()
     """The strings in its values that are no data."""
     keeps_attributes: bool = False
+    separates_attributes: bool = False
+    """Whether it returns an attribute as a value of its own, before the annotated one."""
     folds_name: Callable[[bytes], bytes] | None = None
     """The change of case that it applies to the name of a command."""
 
@@ -175,69 +157,23 @@ class Style:
 Read = Callable[[Iterable[bytes]], ParseOutcome]
 
 
-def incremental(decoder: Callable[[], IncrementalParser]) -> Read:
-    """Return a function that feeds chunks to a new decoder. Only ProtocolError is a rejection."""
-
-    def read(chunks: Iterable[bytes]) -> ParseOutcome:
-        parser = decoder()
-        frames: list[Frame] = []
-        try:
-            for chunk in chunks:
-                frames += parser.feed(chunk)
-        except ProtocolError as error:
-            frames += error.frames
-            return ParseOutcome(tuple(frames), str(error))
-        return ParseOutcome(tuple(frames), None)
-
-    return read
-
-
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Implementation:
-    """A parser under test. Only `name` and `read` are required."""
+    """A parser under test."""
 
     name: str
     read: Read
     """Parses one stream, which arrives in these chunks."""
-    features: Features = RESP2
-    style: Style = dataclasses.field(default_factory=Style)
-    is_exact: bool = True
-    """Whether `read` returns frames, which can also be compared with each other."""
-    reader: Reader | None = None
-    """The user's code, if that is the parser."""
-    limits: Limits | None = None
-    """The limits of a parser that follows the contract in `scan.py` exactly, and None for
-    others."""
-    states_reasons: bool = False
-    """Whether its error messages must begin as the contract specifies."""
-    serves: bool = False
-    """Whether it belongs to a server, which sends its error messages to the client."""
-    resumes: bool = True
-    """Whether it continues a frame when more bytes arrive.
-
-    The adapter restarts blocking parsers.
-    """
-    merges: frozenset[str] = frozenset()
-    """The distinctions between frames that its values lose, from `normalizing.GROUPS`."""
-    encode: Callable[[Frame], bytes] | None = None
-    modules: tuple[str, ...] = ()
+    features: Features
+    style: Style
+    reader: Reader
+    modules: tuple[str, ...]
     """The modules whose executed lines count as the parser's work."""
-    variants: tuple[Implementation, ...] = ()
-    """Other modes of the same parser, which are checked with the same inputs."""
-    declines: Exemption | None = None
-    """The exemption for streams that this parser is not given, because no verdict would be fair."""
-    serve: Callable[[bytes], bytes] | None = None
-    """A function that sends bytes to a new server on one connection and returns all its replies."""
-    guide: Implementation | None = None
-    """A Python parser that reads the same bytes to provide coverage for a parser written in C."""
-    baselines: tuple[Callable[[], Implementation], ...] = ()
-    """The adapters of the parsers with which `differential` compares this one."""
-    deviations: tuple[Exemption, ...] = ()
-    """The frames on which it may differ from another parser. Each predicate takes a `Unit`."""
-    shared_deviations: tuple[Exemption, ...] = ()
-    """The frames on which it may differ from another parser that lists them too."""
-    defects: tuple[Exemption, ...] = ()
-    """Its known bugs, which are excused only while it is the baseline."""
+
+    @property
+    def resumes(self) -> bool:
+        """Whether it continues a frame when more bytes arrive, instead of being restarted."""
+        return self.reader.resumes
 
     @property
     def resp3(self) -> bool:
@@ -249,36 +185,16 @@ class Implementation:
         """Whether it reads only commands, which are arrays of bulk strings."""
         return self.features.reads == COMMANDS
 
-    def __post_init__(self) -> None:
-        """Register the `declines` exemption, so that it is reported if it is never used."""
-        declare(() if self.declines is None else (self.declines,))
-
-
-def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
-    """Return the subject and those of its variants that should be checked with `data`.
-
-    The RESP3 variants of a RESP2 subject are included only if `data` contains a RESP3 type byte.
-    The result is empty if the subject declines the stream. Also run the subject's guide, if it has
-    one.
-    """
-    if subject.declines is not None and subject.declines.excuses(data):
-        return ()
-    if subject.guide is not None:
-        run(subject.guide, (data,))
-    if subject.resp3 or not subject.variants or _RESP3_TYPE_BYTE.search(data):
-        return (subject, *subject.variants)
-    return (subject, *[variant for variant in subject.variants if not variant.resp3])
-
 
 class Sent(NamedTuple):
-    """The chunks that a check has sent to one mode of a parser."""
+    """The chunks that a check has sent to a parser."""
 
     subject: Implementation
     chunks: Sequence[bytes]
 
 
 def run(subject: Implementation, chunks: Sequence[bytes]) -> ParseOutcome:
-    """Parse one stream. An exception that the subject does not document propagates."""
+    """Parse one stream. An exception that is no rejection propagates."""
     if notes.is_recording():
         attempts.record(Sent(subject, chunks))
     return subject.read(chunks)

@@ -24,6 +24,12 @@ def jobs(target, code, declarations="", adapts=()):
     return selected, load(subject.adapter)(settings)
 
 
+def shipped(target, name):
+    """Return a built-in subject that is tested like the user's code."""
+    subject = load(f"fuzzfarm.targets.{target}:TARGET").subject(name)
+    return load(subject.adapter)(subject.described.settings)
+
+
 def errors(target, code, declarations="", executions=400, *, measures=False):
     """Yield each error with its input, for the examples, the seeds and seeded mutations.
 

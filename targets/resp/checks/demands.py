@@ -91,6 +91,8 @@ def frames(data: bytes, features: Features, style: Style) -> list[FrameDemand]:
     forms = RESP2_FORMS | style.forms
     if features.resp3:
         forms |= RESP3_FORMS
+    if style.separates_attributes:
+        forms |= {"|"}
     found = [_demand_for(message, features, style) for message in messages(data, forms)]
     if not watches:
         return found
@@ -119,6 +121,8 @@ def _needs(frame: FrameDemand) -> Iterator[str]:
 def _demand_for(message: Message, features: Features, style: Style) -> FrameDemand:
     """Return the strongest demand that every correct parser with these features meets."""
     nodes = message.nodes
+    if style.separates_attributes and any(node.form == "|" for node in nodes):
+        return _demand_with_attribute(message)
     if malformed := _demand_for_flaw(message, features, style):
         return malformed
     if message.is_unclear or any(map(is_odd_push, nodes)):
@@ -141,6 +145,17 @@ def _demand_for(message: Message, features: Features, style: Style) -> FrameDema
     if has_error:
         return FrameDemand(Demand.RETURN_OR_RAISE, message)
     return FrameDemand(Demand.RETURN, message)
+
+
+def _demand_with_attribute(message: Message) -> FrameDemand:
+    """Return the demand on a parser that returns an attribute as a value of its own.
+
+    Its caller can skip such a value between two frames, but not inside an aggregate.
+    """
+    is_valid = message.is_complete and message.flaw is None
+    if not is_valid or message.nodes[0].form == "|" or any(map(is_odd_push, message.nodes)):
+        return FrameDemand(Demand.NOTHING, message)
+    return FrameDemand(Demand.RETURN_OR_REJECT, message, rules.ATTRIBUTES)
 
 
 def flaw_as_command(message: Message) -> Flaw | None:

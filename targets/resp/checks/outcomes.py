@@ -59,6 +59,9 @@ def _require_frames(
             if frame.demand is Demand.NO_DATA:
                 values.require_no_data(frame.message, _joined(expected[index:]), value, style)
                 return
+            if frame.rule is rules.ATTRIBUTES:  # what follows may be a rest of this frame
+                values.require_elements(frame.message, value, style)
+                return
             if frame.demand not in VALID:
                 raise _surplus(frame, value)
             values.require_value(frame.message, value, style)

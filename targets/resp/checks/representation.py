@@ -136,6 +136,19 @@ def has_equal_keys(node: Node) -> bool:
     return any(key.form == "|" for key in keys) or len(set(map(_as_key, keys))) < len(keys)
 
 
+def rival_elements(node: Node) -> list[list[Node]]:
+    """Group the keys of a map or a set that may become equal, and likewise their values."""
+    if any(key.form == "|" for key in node.keys):
+        return []
+    width = 2 if node.form[0] == "%" else 1
+    groups: dict[tuple[object, int], list[Node]] = {}
+    for index, child in enumerate(node.children):
+        entry, part = divmod(index, width)
+        key = _as_key(node.children[entry * width])
+        groups.setdefault((key, part), []).append(child)
+    return [*groups.values()]
+
+
 def _as_key(node: Node) -> object:
     if node.form in AGGREGATES or node.form in NULLS:
         return None

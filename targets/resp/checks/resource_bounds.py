@@ -16,7 +16,7 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.resp.checks.scan import Unit
+from fuzzfarm.targets.resp.checks.splitting import complete_frames
 from fuzzfarm.targets.resp.interface import Implementation, Sent, run
 from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
@@ -79,9 +79,9 @@ def use_of(subject: Implementation, chunks: tuple[bytes, ...]) -> resource.Use:
     )
 
 
-def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
+def require_linear(subject: Implementation, data: bytes) -> None:
     """Raise Violation if the subject exceeds a bound on `data` or on a stream derived from it."""
-    for derivation, chunks in _streams(subject, data, units):
+    for derivation, chunks in _streams(subject, data):
         received = sum(map(len, chunks))
         use = use_of(subject, chunks)
         for cost, used, bound in (
@@ -119,16 +119,16 @@ def require_small(subject: Implementation, data: bytes) -> None:
 
 
 def _streams(
-    subject: Implementation, data: bytes, units: list[Unit]
+    subject: Implementation, data: bytes
 ) -> Iterator[tuple[Derivation, tuple[bytes, ...]]]:
     """Yield the chunks of each stream to measure, after its name in crash keys."""
     yield Derivation.AS_SENT, (data,)
     # The adapter restarts a blocking parser for each chunk, and that cost is not the parser's.
     if subject.resumes and CHUNKS <= len(data) <= CHUNKED_BYTES:
         yield Derivation.IN_CHUNKS, pieces(data)
-    complete = [unit for unit in units if unit.complete]
-    if complete and complete[-1].end <= PUMPED_BYTES // 2:
-        frames = data[: complete[-1].end]
+    complete = complete_frames(data, resp3=subject.resp3)
+    frames = b"".join(complete)
+    if 0 < len(frames) <= PUMPED_BYTES // 2:
         times = PUMPED_BYTES // len(frames)
         repeated = frames * times
         if not subject.commands:

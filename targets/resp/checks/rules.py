@@ -7,11 +7,20 @@ from typing import Final
 from fuzzfarm.targets.toolkit.rules import DECLARED, Rule, Severity
 
 _SPECIFICATION: Final = "the Redis serialization protocol specification"
-_REDIS_PY: Final = "the documentation of redis-py"
 
 VALUES: Final = Rule(
     "values",
     "A valid frame is returned with its data and structure, however it is split.",
+    _SPECIFICATION,
+)
+REPEATED_KEYS: Final = Rule(
+    "repeated-keys",
+    "A map or a set with a repeated key keeps its other entries, and one entry for that key.",
+    _SPECIFICATION,
+)
+ATTRIBUTES: Final = Rule(
+    "attributes",
+    "An attribute does not count as an element of the aggregate that it is in.",
     _SPECIFICATION,
 )
 BYTES_USED: Final = Rule("bytes-used", "A frame uses exactly its own bytes.", _SPECIFICATION)
@@ -88,50 +97,3 @@ LINEAR: Final = Rule(
     Severity.RESOURCES,
     needs=("linear",),
 )
-
-# The following rules are for the built-in subjects only.
-MALFORMED: Final = Rule(
-    "malformed",
-    "A malformed frame causes an error, however it is split.",
-    _SPECIFICATION,
-    Severity.LENIENCY,
-)
-COSTS: Final = Rule(
-    "costs",
-    "A peer cannot cause work or memory out of proportion to the bytes that it sends.",
-    "the resource bounds of this target",
-    Severity.RESOURCES,
-)
-CONTRACT: Final = Rule(
-    "contract",
-    "The reference accepts and rejects the same frames as the scanner.",
-    "the behaviour of the reference",
-)
-ERROR_TEXTS: Final = Rule(
-    "error-texts", "A server's error message is one short line.", _SPECIFICATION
-)
-ONE_REPLY: Final = Rule(
-    "one-reply", "A server sends one well-formed and right reply to each command.", _SPECIFICATION
-)
-REPLY_DATA: Final = Rule(
-    "reply-data",
-    "A client returns all data of a well-formed reply, and raises an error reply.",
-    _REDIS_PY,
-)
-CLIENT_MODES: Final = Rule(
-    "client-modes", "The value of a reply does not depend on the client's mode.", _REDIS_PY
-)
-SUBSCRIBER: Final = Rule(
-    "subscriber", "A subscriber receives each message intact, and reads it only once.", _REDIS_PY
-)
-OWN_REPLY: Final = Rule(
-    "own-reply",
-    "A request never gets the reply to a cancelled one.",
-    "CVE-2023-28858",
-    Severity.SECURITY,
-)
-OF_OTHERS: Final = (
-    MALFORMED, COSTS, CONTRACT, ERROR_TEXTS, ONE_REPLY, REPLY_DATA, CLIENT_MODES, SUBSCRIBER,
-    OWN_REPLY,
-)  # fmt: skip
-"""The rules that do not apply to the user's function or class."""

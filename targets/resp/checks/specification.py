@@ -1,7 +1,4 @@
-"""Reads a stream as the RESP specification does, and names the first flaw of a malformed frame.
-
-`scan.py` states the contract of the reference instead, which is more lenient.
-"""
+"""Reads a stream as the RESP specification does, and names the first flaw of a malformed frame."""
 
 from __future__ import annotations
 
@@ -10,7 +7,6 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from fuzzfarm.targets.resp.checks.scan import number
 from fuzzfarm.targets.resp.inputs.flaws import Flaw
 from fuzzfarm.targets.resp.inputs.samples import INLINE
 
@@ -182,7 +178,7 @@ class _Reader:
         if line in (b"-1", b"?") and node.form + line.decode() in self._forms:
             node.form += line.decode()
             return
-        size = number(line)
+        size = _int64(line)
         if size is None:
             raise _Unclear(_flaw_of_line(":", line))
         if line.startswith(b"-") and line != b"-1":
@@ -221,6 +217,17 @@ class _Reader:
             raise _Incomplete
 
 
+def _int64(line: bytes) -> int | None:
+    """Return the number in a line, or None if it has none or that needs more than 64 bits."""
+    if len(line) < 19 and line.isdigit():  # the usual case, which cannot overflow
+        return int(line)
+    digits = line.lstrip(b"+-0") or b"0"  # `int` limits the number of digits, even of zeros
+    if len(digits) > 19 or not _INTEGER.fullmatch(line):
+        return None
+    value = -int(digits) if line.startswith(b"-") else int(digits)
+    return value if -(2**63) <= value < 2**63 else None
+
+
 def _flaw_of_line(form: str, line: bytes) -> Flaw | None:
     if form == "_" and line:
         return Flaw.INVALID_NULL
@@ -230,7 +237,7 @@ def _flaw_of_line(form: str, line: bytes) -> Flaw | None:
         return None
     pattern, convert = (_DOUBLE, float) if form == "," else (_INTEGER, int)
     if pattern.fullmatch(line):
-        if form == ":" and number(line) is None:
+        if form == ":" and _int64(line) is None:
             return Flaw.OVERFLOW
         return None
     try:

@@ -8,7 +8,6 @@ from typing import Final
 from fuzzfarm.targets.resp.checks.specification import (
     ERRORS,
     FORMAT_BYTES,
-    OLD_NULLS,
     RESP2_FORMS,
     RESP3_FORMS,
     Message,
@@ -17,8 +16,6 @@ from fuzzfarm.targets.resp.checks.specification import (
 )
 from fuzzfarm.targets.resp.interface import Implementation
 
-ALL_FORMS: Final = RESP2_FORMS | RESP3_FORMS | frozenset(">|")
-"""The forms of RESP3 without the streamed ones, which no server sends."""
 _LENGTH: Final = rb"(?:0|[1-9][0-9]{0,17})\r?|"
 _BEGUN_LINES: Final = {
     **dict.fromkeys("+-", re.compile(rb".*", re.DOTALL)),
@@ -39,7 +36,9 @@ def frames_for(subject: Implementation, data: bytes) -> list[Message]:
     """Return the top-level frames of a stream, with the types that a parser has to know."""
     forms = RESP2_FORMS | subject.style.forms
     if subject.resp3:
-        forms |= ALL_FORMS if subject.is_exact else RESP3_FORMS
+        forms |= RESP3_FORMS
+    if subject.style.separates_attributes:
+        forms |= {"|"}
     return [*messages(data, forms)]
 
 
@@ -52,16 +51,6 @@ def is_valid(message: Message) -> bool:
         return bool(_BEGUN_LINES[last.form].fullmatch(last.data))
     colon = last.data[FORMAT_BYTES - 1 : FORMAT_BYTES]
     return last.form != "=" or (last.size >= FORMAT_BYTES and colon in (b"", b":"))
-
-
-def may_reject(subject: Implementation, frame: Message) -> bool:
-    """Return whether the specification lets a parser reject a frame that the reference reads."""
-    if not is_valid(frame):
-        return True
-    if not subject.resp3:
-        return False
-    unknown = OLD_NULLS - subject.style.forms  # RESP3 has a null of its own
-    return any(node.form in unknown for node in frame.nodes)
 
 
 def _is_odd(node: Node) -> bool:

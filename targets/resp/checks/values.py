@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -14,6 +16,7 @@ from fuzzfarm.targets.resp.checks.representation import (
     has_equal_keys,
     holds,
     leaves,
+    rival_elements,
 )
 from fuzzfarm.targets.resp.checks.specification import (
     AGGREGATES,
@@ -33,6 +36,10 @@ NULL: Final = "the parser misreads a null"
 """The one crash key for all failures that a wrong null explains."""
 MOST_UNORDERED: Final = 200
 """The number of members of a set that are looked for, because each search reads the whole set."""
+_ORDINARY: Final = {
+    ":": re.compile(rb"[1-9][0-9]{0,3}"),
+    **dict.fromkeys("+$", re.compile(rb"[a-z]{1,8}")),
+}
 _PLAIN_FORMS: Final = (RESP2_FORMS - ERRORS) | frozenset("_,(%")
 
 
@@ -53,6 +60,55 @@ def require_value(message: Message, value: object, style: Style) -> None:
         wrong = _misplaced(root, value, style)
     if wrong is not None:
         raise _changed(wrong, message, value)
+    if any(map(has_equal_keys, message.nodes)):
+        with rules.REPEATED_KEYS:
+            _require_entries(message, value, style)
+
+
+def _require_entries(message: Message, value: object, style: Style) -> None:
+    """Raise Violation if a repeated key has cost more than the other entries for that key."""
+    found = leaves(value)
+    waiting = [message.nodes[0]]
+    while waiting:
+        node = waiting.pop()
+        if node.form == "|":
+            waiting.append(node.children[-1])
+        elif not has_equal_keys(node):
+            waiting += node.children
+        else:
+            # A parser may keep the first, the last or all of these, and mix their keys and values.
+            for rivals in itertools.islice(rival_elements(node), MOST_UNORDERED):
+                if len(rivals) == 1 and rivals[0].children:
+                    waiting += rivals
+                elif all(_is_lost(rival, found, style) for rival in rivals):
+                    summary = "the parser loses a value of a map or a set with a repeated key"
+                    raise _lost(summary, rivals[-1], message, value)
+
+
+def require_elements(message: Message, value: object, style: Style) -> None:
+    """Raise Violation if an attribute has taken the place of an element of its aggregate."""
+    found = leaves(value)
+    owed = _owed(message.nodes[0], dataclasses.replace(style, keeps_attributes=False))
+    for node, _ in itertools.islice(owed, MOST_UNORDERED):
+        if _is_lost(node, found, style):
+            raise _lost("the parser counts an attribute as an element", node, message, value)
+
+
+def _is_lost(node: Node, found: Sequence[object], style: Style) -> bool:
+    """Return whether the data of an ordinary scalar is missing.
+
+    Any other element counts as present. A bug in the parsing of such elements would otherwise be
+    reported once more, and blamed on the aggregate around them.
+    """
+    pattern = _ORDINARY.get(node.form)
+    if pattern is None or not pattern.fullmatch(node.data) or node.data in style.constants:
+        return False
+    return not any(holds(leaf, node, style) for leaf in found)
+
+
+def _lost(summary: str, node: Node, message: Message, actual: object) -> Violation:
+    detail = f"the frame is {shown(message.data)}"
+    return Violation(summary, detail, expected=node.data, actual=actual, facts=node)
 
 
 def _changed(node: Node, message: Message, actual: object) -> Violation:
@@ -61,10 +117,14 @@ def _changed(node: Node, message: Message, actual: object) -> Violation:
     expected: object = node.data
     if node.form in AGGREGATES:
         expected = f"{len(node.children)} elements"
+    summary = f"the parser changes or loses {'an' if name[0] in 'aeiou' else 'a'} {name}"
+    key = NULL if node.form in NULLS else None
+    if node.form == "!":  # a rejection looks like a raised error reply with another text
+        summary, key = "the parser rejects or changes a bulk error", summary
     return Violation(
-        f"the parser changes or loses {'an' if name[0] in 'aeiou' else 'a'} {name}",
+        summary,
         f"the frame is {shown(message.data)}",
-        key=NULL if node.form in NULLS else None,
+        key=key,
         expected=None if node.form in NULLS else expected,
         actual=actual,
         facts=node,

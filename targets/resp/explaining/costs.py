@@ -8,10 +8,9 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.resp.checks import resource_bounds, validity
 from fuzzfarm.targets.resp.checks.resource_bounds import PEAK, VOLUME, WORK, Derivation, Excess
-from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, PAYLOADS
+from fuzzfarm.targets.resp.checks.splitting import complete_frames
 from fuzzfarm.targets.resp.explaining import needs
-from fuzzfarm.targets.resp.explaining.libraries import MOST_BYTES, LibraryScripts
 from fuzzfarm.targets.resp.explaining.own_scripts import OwnScripts
 from fuzzfarm.targets.resp.interface import Implementation, Sent
 from fuzzfarm.targets.toolkit import resource
@@ -39,9 +38,7 @@ class _Pattern(NamedTuple):
     """The stream in a size that can be measured, unless the check has measured it."""
 
 
-def explain(
-    sent: Sent, data: bytes, excess: Excess, writer: OwnScripts | LibraryScripts
-) -> Explanation:
+def explain(sent: Sent, data: bytes, excess: Excess, writer: OwnScripts) -> Explanation:
     """Return the explanation of a cost that an input, or a stream made from it, has caused."""
     stream = b"".join(sent.chunks)
     if excess.use.peak_bytes > PEAK.at(len(stream)) and len(sent.chunks) == 1:
@@ -58,10 +55,6 @@ def explain(
         return found
     is_split = is_split and not (pattern.example and _exceeds(sent.subject, (pattern.example,)))
     small, large = _SIZES_FOR_WORK if is_work else _SIZES_FOR_COPIES
-    # The script sends each chunk before it reads, so a chunk must fit into the socket's buffer.
-    if isinstance(writer, LibraryScripts) and writer.uses_socket and not is_split:
-        small = min(small, MOST_BYTES // 32)
-        large = min(large, MOST_BYTES)
     steps = max(1, small // pattern.unit_bytes)
     chunks = pattern.source
     stream_needs = [pattern.need]
@@ -73,9 +66,7 @@ def explain(
     return dataclasses.replace(found, needs=tuple(stream_needs), script=script)
 
 
-def _for_peak(
-    subject: Implementation, stream: bytes, writer: OwnScripts | LibraryScripts
-) -> Explanation:
+def _for_peak(subject: Implementation, stream: bytes, writer: OwnScripts) -> Explanation:
     """Return the explanation of memory that is reserved for what a header announces."""
     nodes = [node for frame in validity.frames_for(subject, stream) for node in frame.nodes]
     sized = [node for node in nodes if node.form in AGGREGATES or node.form in PAYLOADS]
@@ -112,11 +103,12 @@ def _pattern(subject: Implementation, data: bytes, derivation: Derivation) -> _P
     if derivation in (Derivation.PAYLOAD, Derivation.PAYLOAD_IN_CHUNKS):
         return _long_string(data)
     if derivation in (Derivation.REPEATED, Derivation.REPEATED_IN_CHUNKS):
-        ends = [unit.end for unit in scan(data, resp3=subject.resp3) if unit.complete]
+        complete = complete_frames(data, resp3=subject.resp3)
+        frames = b"".join(complete)
         if subject.commands:
-            source = f"{literal(data[: ends[-1]])} * size"
-            return _Pattern(source, ends[-1], "many frames", f"{len(ends)} * size")
-        return _many_elements(data[: ends[-1]], len(ends))
+            source = f"{literal(frames)} * size"
+            return _Pattern(source, len(frames), "many frames", f"{len(complete)} * size")
+        return _many_elements(frames, len(complete))
     # The input itself was large, and does not show which of its parts matters.
     size = resource_bounds.PUMPED_BYTES
     for pattern, stream in (

@@ -1,4 +1,4 @@
-"""Passes each failure of `resp` to the module that explains its check, and explains a sample."""
+"""The explainer of `resp`, and the explanation of a parser that fails on its sample."""
 
 from __future__ import annotations
 
@@ -7,32 +7,14 @@ from typing import Final
 
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.reader_samples import SampleCall, SampleWriter
-from fuzzfarm.targets.resp.explaining import connections, parsers, replies, servers
+from fuzzfarm.targets.resp.explaining import parsers
 from fuzzfarm.targets.resp.subjects.code import SAMPLE
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
-from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation
 from fuzzfarm.targets.toolkit.literals import literal
 
 _COMMANDS: Final = ("GET key", "PING")
 """The commands in the sample."""
-_OF_PARSERS: Final = Explainer(parsers.assess, parsers.explain)
-_BY_CHECK: Final = {
-    **dict.fromkeys(("parse", "chunks", "roundtrip", "differential"), _OF_PARSERS),
-    "serve": Explainer(servers.assess, servers.explain),
-    "replies": Explainer(replies.assess, replies.explain),
-    "pubsub": Explainer(connections.assess_subscriber, connections.explain_subscriber),
-    "cancel": Explainer(lambda _: Assessment(), connections.explain_cancelling),
-}
-
-
-def assess(failed: FailedCase) -> Assessment | None:
-    """Return the class of the input, and the rule that stands for the failure's cause."""
-    return _BY_CHECK[failed.check].assess(failed)
-
-
-def explain(failed: FailedCase) -> Explanation | None:
-    """Return the calls that show a failure. The reference has none."""
-    return _BY_CHECK[failed.check].explain(failed)
 
 
 def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
@@ -59,4 +41,4 @@ def _of_call(writer: SampleWriter, call: SampleCall) -> Explanation:
     return Explanation(function=writer.spelling.function, expected=expected, script=script)
 
 
-EXPLAINER: Final = Explainer(assess, explain, explain_sample)
+EXPLAINER: Final = Explainer(parsers.assess, parsers.explain, explain_sample)

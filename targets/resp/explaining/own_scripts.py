@@ -1,4 +1,4 @@
-"""Writes the script for a stream on which the user's parser fails."""
+"""Writes the script for a stream on which a parser fails."""
 
 from __future__ import annotations
 
@@ -52,11 +52,9 @@ def values_or_error():
 
 
 class OwnScripts:
-    """The writer of scripts for the user's parser."""
+    """The writer of scripts for one parser."""
 
     def __init__(self, subject: Implementation) -> None:
-        """Take a subject that has a reader."""
-        assert subject.reader is not None, "only the user's parser has one"
         self._subject = subject
         self._writer = ReaderScripts(subject.reader, SAMPLE)
         self._writer.definitions.append(_DATA_IN)
@@ -318,7 +316,6 @@ class OwnScripts:
         return self._writer.asserting(chunks, Holds(" and ".join(needed)), 1)
 
     def _values(self, chunks: Sequence[bytes]) -> tuple[object, ...]:
-        assert self._subject.reader is not None, "only the user's parser has one"
         try:
             return self._subject.reader(chunks).values
         except Exception:  # another bug of the parser must not hide this one

@@ -5,12 +5,11 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.resp.checks import rules, validity
-from fuzzfarm.targets.resp.checks.differential import Disagreement, Symptom
 from fuzzfarm.targets.resp.checks.resource_bounds import Excess
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
+from fuzzfarm.targets.resp.checks.specification import OLD_NULLS
 from fuzzfarm.targets.resp.explaining import classes, costs, judging, needs
 from fuzzfarm.targets.resp.explaining.edits import Stream
-from fuzzfarm.targets.resp.explaining.libraries import LibraryScripts, library_of
 from fuzzfarm.targets.resp.explaining.own_scripts import OwnScripts
 from fuzzfarm.targets.resp.explaining.reducing import BUDGET, Reducer
 from fuzzfarm.targets.resp.inputs.samples import SIZED
@@ -20,18 +19,22 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.toolkit.same_failure import can_repeat, is_same
 
-_ON_VALID_FRAMES: Final = (rules.VALUES, rules.WAITS, rules.RETURNS)
+_ON_VALID_FRAMES: Final = (
+    rules.VALUES,
+    rules.REPEATED_KEYS,
+    rules.ATTRIBUTES,
+    rules.WAITS,
+    rules.RETURNS,
+)
 """The rules that a malformed frame later in the stream has no part in breaking."""
-_WITH_FIXED_INPUT: Final = (rules.RETURNS, rules.ERROR_TEXTS)
 
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify the frames up to the one that has failed."""
     subject = failed.subject
-    facts = failed.facts
     rule = None
     if failed.violation:
-        rule = judging.family(failed.violation, subject)
+        rule = judging.family(failed.violation)
     if rule is not None and rule.severity is Severity.RESOURCES:
         return Assessment(InputClass.EXTREME, rule)
     if judging.is_about_malformed_input(rule):
@@ -41,11 +44,18 @@ def assess(failed: FailedCase) -> Assessment:
         frames = validity.frames_for(subject, failed.data)
         is_negative = any(map(judging.has_negative_length, frames))
         return Assessment(input_class, rules.NEGATIVE_LENGTHS if is_negative else None)
-    if rule is rules.VALUES and subject.is_exact:
-        # A library that fails loudly, or on a whole type, does less harm than one that corrupts.
-        corrupts = isinstance(facts, Disagreement) and facts.symptom is Symptom.CHANGES_DATA
-        return Assessment(input_class, rule, corrupts)
-    return Assessment(input_class, rule)
+    return Assessment(input_class, rule, is_convincing=not _has_foreign_null(failed))
+
+
+def _has_foreign_null(failed: FailedCase) -> bool:
+    """Return whether a parser of RESP3 alone got a null of RESP2, which its peers never send."""
+    subject: Implementation = failed.subject
+    unread = OLD_NULLS - subject.style.forms
+    if not (subject.resp3 and unread):
+        return False
+    stream = failed.owed.first if isinstance(failed.owed, LookAlikes) else failed.data
+    frames = validity.frames_for(subject, stream)
+    return any(node.form in unread for frame in frames for node in frame.nodes)
 
 
 def _class_of_input(failed: FailedCase) -> InputClass:
@@ -53,27 +63,22 @@ def _class_of_input(failed: FailedCase) -> InputClass:
     if failed.check == "roundtrip":  # the input only stands for valid frames
         is_sized = failed.data.decode("latin-1") in SIZED
         return InputClass.EXTREME if is_sized else InputClass.VALID
-    data = failed.data
-    if isinstance(failed.facts, Disagreement):
-        data = data[failed.facts.place]
-    found = []
-    for mode in (subject, *subject.variants):
-        frames = validity.frames_for(mode, data)
-        if failed.violation and failed.violation.broken in _ON_VALID_FRAMES:
-            frames = [frame for frame in frames if classes.is_valid_for(mode, frame)]
-        found.append(classes.of_frames(mode, frames))
-    return min(found, key=classes.rank)
+    frames = validity.frames_for(subject, failed.data)
+    if failed.violation and failed.violation.broken in _ON_VALID_FRAMES:
+        frames = [frame for frame in frames if classes.is_valid_for(subject, frame)]
+    return classes.of_frames(subject, frames)
 
 
 def explain(failed: FailedCase) -> Explanation | None:
     """Reduce the stream that has failed, and write it as calls."""
     sent = failed.attempt
     owed = failed.owed
-    if not isinstance(sent, Sent) or (writer := _writer(sent)) is None:
+    if not isinstance(sent, Sent):
         return None
+    writer = OwnScripts(sent.subject)
     if isinstance(owed, Excess):
         return costs.explain(sent, failed.data, owed, writer)
-    if isinstance(owed, LookAlikes) and isinstance(writer, OwnScripts):
+    if isinstance(owed, LookAlikes):
         return Explanation(
             function=writer.function,
             expected=owed.words,
@@ -100,7 +105,7 @@ def explain(failed: FailedCase) -> Explanation | None:
             reducer.search.accepts_any(shorter or [chunks[:-1]])
         chunks = reducer.chunks
         error = reducer.error
-        writer = _writer(Sent(sent.subject, chunks)) or writer
+        writer = OwnScripts(sent.subject)
     expected, script = writer.for_stream(chunks, error)
     summary = ""
     if reducer and isinstance(error, Violation):  # reducing may have changed the symptom
@@ -114,33 +119,15 @@ def explain(failed: FailedCase) -> Explanation | None:
     )
 
 
-def _writer(sent: Sent) -> OwnScripts | LibraryScripts | None:
-    if sent.subject.reader is not None:
-        return OwnScripts(sent.subject)
-    frames = validity.frames_for(sent.subject, b"".join(sent.chunks))
-    has_push = any(frame.data.startswith(b">") for frame in frames)
-    library = library_of(sent.subject, has_push=has_push)
-    if library is None:
-        return None
-    return LibraryScripts(sent.subject, library)
-
-
 def _reducer(sent: Sent, error: BaseException) -> Reducer | None:
     """Return a reducer for the chunks, unless their failure cannot be judged again."""
     subject = sent.subject
     violation = error if isinstance(error, Violation) else None
-    if not can_repeat(error) or (violation and violation.broken in _WITH_FIXED_INPUT):
+    if not can_repeat(error) or (violation and violation.broken is rules.RETURNS):
         return None
-    stream = b"".join(sent.chunks)
     # If splitting makes a difference, either of the two outcomes may be the wrong one.
-    candidates = [sent.chunks, [stream]]
-    if violation and isinstance(violation.facts, Disagreement):
-        # An earlier frame may have a flaw that both parsers overlook.
-        candidates.insert(0, [stream[violation.facts.place.start :]])
-    for chunks in candidates:
+    for chunks in (sent.chunks, [b"".join(sent.chunks)]):
         found = judging.failure_of(subject, chunks)
-        # The check of a library compares it with another parser, and has other crash keys.
-        is_related = subject.is_exact and judging.is_in_family(found, error, subject)
-        if found is not None and (is_related or is_same(found, error)):
+        if found is not None and is_same(found, error):
             return Reducer(subject, chunks, found)
     return None

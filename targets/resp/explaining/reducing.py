@@ -72,7 +72,7 @@ class Reducer:
         if classes.class_of(self.subject, data) is InputClass.MALFORMED:
             return False
         errors = (judging.failure_of(self.subject, chunks) for chunks in self._splittings(data))
-        return any(judging.is_in_family(error, self.error, self.subject) for error in errors)
+        return any(judging.is_in_family(error, self.error) for error in errors)
 
     def _replay(self, chunks: Chunks) -> Chunks | None:
         data = b"".join(chunks)

@@ -68,6 +68,10 @@ def valid() -> Iterator[bytes]:
         yield b"%%2\r\n+k\r\n%b+l\r\n:9\r\n" % element
         yield b"%%1\r\n%b:9\r\n" % element
         yield b"~2\r\n%b:9\r\n" % element
+    for keys in ("aa", "aab", "aba", "baa", "aaa"):  # each way in which up to three keys repeat
+        pairs = (b"+%b\r\n:%d\r\n" % (key.encode(), at) for at, key in enumerate(keys, 1))
+        yield b"%%%d\r\n" % len(keys) + b"".join(pairs)
+        yield b"~%d\r\n" % len(keys) + b"".join(b"+%b\r\n" % key.encode() for key in keys)
     yield from (b">1\r\n+a\r\n", b">2\r\n+a\r\n*1\r\n:1\r\n", b"|0\r\n:1\r\n")
     yield from (b"PING\r\n", b"get Key\r\n", b"SET  a  1\r\n", _command(b"get", b"Key"))
     for count in (2, 9, 10, 64, 300):

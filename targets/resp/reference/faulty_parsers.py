@@ -5,15 +5,14 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.resp.inputs.frames import Frame, Integer, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, Integer
 from fuzzfarm.targets.resp.reference.parser import CONTRACT, ERROR, INTEGER, SIMPLE, Decoder, Limits
 from fuzzfarm.targets.toolkit import faults
 
 
-def decoder() -> type[Decoder]:
-    """Return the decoder class with this process's injected bug, or the correct one if it has
-    none."""
-    return next((kind for name, kind in _KINDS.items() if faults.on(name)), Decoder)
+def decoder() -> Decoder:
+    """Return a parser of RESP2 and RESP3, with this process's injected bug if it has one."""
+    return _KINDS.get(faults.name(), Decoder)(resp3=True)
 
 
 class _ClaimedCapacity(Decoder):
@@ -59,31 +58,6 @@ class _TornLineEnd(Decoder):
         return frames
 
 
-class _OneNull(Decoder):
-    def _line(self, kind: int, line: bytes) -> Frame | None:
-        if kind not in (SIMPLE, ERROR, INTEGER) and line[:1] == b"-" and line != b"-1":
-            raise ProtocolError("invalid bulk length")
-        return super()._line(kind, line)
-
-
-class _Echo(Decoder):
-    def _line(self, kind: int, line: bytes) -> Frame | None:
-        try:
-            return super()._line(kind, line)
-        except ProtocolError as error:
-            if str(error).startswith("invalid integer"):
-                raise ProtocolError(f"invalid integer: {line.decode()}") from error
-            raise
-
-
-class _StrictTrailer(Decoder):
-    def _take_payload(self, kind: int, length: int) -> Frame | None:
-        at = self._pos + length
-        if len(self._buffer) >= at + 2 and self._buffer[at : at + 2] != b"\r\n":
-            raise ProtocolError("a bulk without its line end")
-        return super()._take_payload(kind, length)
-
-
 class _WideIntegers(Decoder):
     def _line(self, kind: int, line: bytes) -> Frame | None:
         if kind == INTEGER and line.isdigit():
@@ -118,10 +92,7 @@ _KINDS: Final[dict[str, type[Decoder]]] = {
     "deeper": _Deeper,
     "recopy": _Recopy,
     "torn-line-end": _TornLineEnd,
-    "one-null": _OneNull,
-    "echo": _Echo,
     "one-more": _OneMore,
-    "strict-trailer": _StrictTrailer,
     "wide-integers": _WideIntegers,
     "strict-text": _StrictText,
     "late-frame": _LateFrame,

@@ -1,4 +1,4 @@
-"""The adapter of the user's own parser, which is selected as `resp@MODULE:NAME`."""
+"""Adapts any parser to the checks: the user's, as in `resp@MODULE:NAME`, or a built-in one."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from fuzzfarm.targets.kit import acceptance, readers
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.representation import as_bytes, leaves
-from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.checks.specification import ERRORS
+from fuzzfarm.targets.resp.checks.splitting import complete_frames
 from fuzzfarm.targets.resp.inputs.samples import PING, SAMPLES
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
@@ -34,7 +34,7 @@ _WORDS: Final = ({b"GET", b"KEY"}, {b"PING"})
 
 @adapter("resp")
 def adapt(sampler: Sampler) -> Implementation:
-    """Return the user's parser as a subject."""
+    """Return a parser as a subject."""
     code = sampler.code
     reader = sampler.choose(readers.fitting(sampler, SAMPLE), code.missing_method())
     reader = readers.under_contract(sampler, reader, SAMPLE)
@@ -56,16 +56,7 @@ def adapt(sampler: Sampler) -> Implementation:
             code.note_rejection(chunks[0], outcome.error or acceptance.NO_RESULT)
         return outcome
 
-    return Implementation(
-        str(code.name),
-        read,
-        features,
-        style,
-        is_exact=False,
-        reader=reader,
-        resumes=reader.resumes,
-        modules=code.modules,
-    )
+    return Implementation(str(code.name), read, features, style, reader, code.modules)
 
 
 def _require_known_types(returns: Sequence[str]) -> None:
@@ -121,7 +112,9 @@ def _share(texts: set[bytes], words: set[bytes]) -> float:
 
 
 def _split(data: bytes) -> list[bytes]:
-    return [data[unit.start : unit.end] for unit in scan(data, resp3=True)]
+    frames = complete_frames(data, resp3=True)
+    rest = data[sum(map(len, frames)) :]
+    return [*frames, rest] if rest else frames
 
 
 SAMPLE: Final = readers.Sample(styles.GET_KEY, PING, _fits, _split, b"*x\r\n")

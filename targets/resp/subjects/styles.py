@@ -1,10 +1,10 @@
-"""Learns from samples which types the user's parser reads, and how it represents each."""
+"""Learns from samples which types a parser reads, and how it represents each."""
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.kit.readers import Reader
@@ -17,7 +17,14 @@ from fuzzfarm.targets.resp.checks.representation import (
     leaves,
     lossless_forms,
 )
-from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS, RESP2_FORMS, Node
+from fuzzfarm.targets.resp.checks.specification import (
+    AGGREGATES,
+    ERRORS,
+    NULLS,
+    RESP2_FORMS,
+    RESP3_FORMS,
+    Node,
+)
 from fuzzfarm.targets.resp.inputs.samples import INLINE, ONE_ELEMENT, PING, SAMPLES, WORDS
 from fuzzfarm.targets.resp.interface import COMMANDS, Features, Layout, ParseOutcome, Style, Trait
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -62,9 +69,23 @@ def learn(sampler: Sampler, reader: Reader, features: Features) -> Style:
         trait = SAMPLES[form].trait
         if trait is None or sampler.owes(trait, is_observed=_reads(reader, form, basic, style)):
             forms.append(form)
-    style = dataclasses.replace(style, forms=frozenset(forms))
+    if _owes_bulk_errors(forms, features) and Trait.BULK_ERRORS not in sampler.code.contract.lacks:
+        forms.append("!")
+    separates = features.reads != COMMANDS and "|" not in forms and _separates_attributes(reader)
+    style = dataclasses.replace(style, forms=frozenset(forms), separates_attributes=separates)
     style = _with_layouts(reader, style)
     return dataclasses.replace(style, misreads_null=_misreads_null(reader, basic, style))
+
+
+def _owes_bulk_errors(forms: Collection[str], features: Features) -> bool:
+    """Return whether a parser reads simple errors, and all other types of RESP3."""
+    return "-" in forms and (features.resp3 or RESP3_FORMS - {"!"} <= set(forms))
+
+
+def _separates_attributes(reader: Reader) -> bool:
+    """Return whether the sample of an attribute gives its pairs, and then the annotated value."""
+    values = _values(reader, SAMPLES["|"].frame)
+    return len(values) == 2 and _texts(values[0]).issuperset(WORDS)
 
 
 def outcome_of(reader: Reader, chunks: Iterable[bytes]) -> ParseOutcome:

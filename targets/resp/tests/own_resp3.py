@@ -8,6 +8,16 @@ CHANGES = {}
 """For a type byte, a function that damages the content of its frames."""
 UNKNOWN = set()
 """The type bytes that the parser rejects."""
+FRAMES_AFTER_ATTRIBUTE = 1
+
+
+def without_value_before_repeat(items):
+    """Lose the value of the pair before a repeated key, unless that pair has the same key."""
+    keys = items[::2]
+    for at in range(1, len(keys)):
+        if keys[at] in keys[:at] and keys[at] != keys[at - 1]:
+            return [*items[: 2 * at - 1], None, *items[2 * at :]]
+    return items
 
 
 class ProtocolError(Exception):
@@ -71,7 +81,10 @@ class _Reader:
             return items
         count = max(0, _number(int, line))
         return [
-            self.value(depth) for _ in range({"%": 2 * count, "|": 2 * count + 1}.get(kind, count))
+            self.value(depth)
+            for _ in range(
+                {"%": 2 * count, "|": 2 * count + FRAMES_AFTER_ATTRIBUTE}.get(kind, count)
+            )
         ]
 
     def scalar(self, kind, line):
@@ -104,7 +117,7 @@ def _native(kind, content, _end):
             return set(content)
     except TypeError:
         return content
-    return content[-1] if kind == "|" else content
+    return content[-1] if kind == "|" and FRAMES_AFTER_ATTRIBUTE else content
 
 
 def native(data):

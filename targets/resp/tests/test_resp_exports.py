@@ -42,7 +42,7 @@ def truncated(text):
 
 
 def reference_parser():
-    return faulty_parsers.decoder()()
+    return faulty_parsers.decoder()
 
 
 def test_the_reference_keeps_all_declarations():
@@ -54,7 +54,7 @@ def test_the_reference_keeps_all_declarations():
 
 def test_each_injected_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
     bugs = []
-    for name in (name for name, fault in TARGET.faults.items() if not fault.outside):
+    for name in TARGET.faults:
         with faults.planted(name):
             source = first_findings.exported(
                 "resp", reference_parser, NEEDS.get(name, ""), REFERENCE, COSTLY.get(name)
@@ -75,6 +75,7 @@ def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path, mo
     for code, changes in (
         (own_resp3.native, {"(": abs}),
         (own_resp3.like_a_client, {"-": truncated}),
+        (own_resp3.native, {"%": own_resp3.without_value_before_repeat}),
     ):
         monkeypatch.setattr(own_resp3, "CHANGES", changes)
         source = first_findings.exported("resp", code, "")

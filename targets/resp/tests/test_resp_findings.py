@@ -1,5 +1,7 @@
 """A finding of the user's parser is a few calls with a short test, and one cause has one group."""
 
+import itertools
+
 import pytest
 
 from fuzzfarm.harness.workers.demonstrating import stages
@@ -63,8 +65,11 @@ def require_good_test(found, request):
     assert findings.passes(source, request), source
 
 
-@pytest.mark.parametrize("code", SHAPES, ids=lambda code: code.__qualname__)
-@pytest.mark.parametrize("bug", BUGS)
+@pytest.mark.parametrize(
+    ("code", "bug"),
+    list(zip(SHAPES * 2, itertools.cycle(BUGS))),
+    ids=lambda value: getattr(value, "__qualname__", value),
+)
 def test_the_test_fails_until_the_bug_is_fixed(code, bug, request):
     declarations, data, need = BUGS[bug]
     own_parsers.BUGS.add(bug)

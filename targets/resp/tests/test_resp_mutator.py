@@ -9,8 +9,10 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp.checks.scan import scan
+from fuzzfarm.targets.resp.checks.specification import RESP2_FORMS, RESP3_FORMS, messages
 from fuzzfarm.targets.resp.inputs import grammar
+from fuzzfarm.targets.resp.inputs.frames import ProtocolError
+from fuzzfarm.targets.resp.reference.parser import Decoder
 
 SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "resp" / "seeds"
 
@@ -56,18 +58,20 @@ def test_mutations_make_aggregates_the_keys_of_maps() -> None:
 
 
 def has_aggregate_key(data: bytes) -> bool:
-    units = scan(data[:4000], resp3=True)
-    return any(token.key and token.kind in b"*~%" for unit in units for token in unit.tokens)
+    frames = messages(data[:4000], RESP2_FORMS | RESP3_FORMS)
+    maps = (node for frame in frames for node in frame.nodes if node.form == "%")
+    return any(key.form in "*~%" for node in maps for key in node.keys)
 
 
 @pytest.mark.integration
 def test_mutations_reach_length_and_depth_limits() -> None:
     """Starting from one small stream, they trigger each of these parse errors."""
-    reasons = {
-        unit.refusal.partition(":")[0]
-        for data in chain(6, 6000, b"*1\r\n$1\r\na\r\n")
-        for unit in scan(data, resp3=True)[-1:]
-    }
+    reasons = set()
+    for data in chain(6, 6000, b"*1\r\n$1\r\na\r\n"):
+        try:
+            Decoder(resp3=True).feed(data)
+        except ProtocolError as error:
+            reasons.add(str(error).partition(":")[0])
     assert {
         "array nesting deeper than 32 levels",
         "invalid multibulk length",

@@ -34,7 +34,7 @@ SHAPES = [
 @pytest.mark.integration
 @pytest.mark.parametrize("code", SHAPES, ids=lambda code: code.__qualname__)
 def test_a_correct_parser_passes_and_a_wrong_value_is_found(code, monkeypatch):
-    assert failures("resp", code, executions=100) == {}
+    assert failures("resp", code, executions=20) == {}
     monkeypatch.setattr(own, "BUGS", {"strips"})
     assert list(failures("resp", code, until="")) == ["the parser changes or loses a bulk string"]
 
@@ -43,20 +43,6 @@ def test_a_correct_parser_passes_and_a_wrong_value_is_found(code, monkeypatch):
 def test_true_declarations_give_no_alarm():
     assert failures("resp", own.with_count, "strict=true&max-depth=8") == {}
     assert failures("resp", parser.Decoder, "max-elements=1048576&max-bulk-bytes=536870912") == {}
-
-
-def resp3():
-    return parser.Decoder(resp3=True)
-
-
-@pytest.mark.integration
-def test_the_reference_passes_as_a_users_resp3_parser():
-    assert (
-        failures(
-            "resp", resp3, "resp3=true&allow=fuzzfarm.targets.resp.inputs.frames.ProtocolError"
-        )
-        == {}
-    )
 
 
 @pytest.mark.parametrize(

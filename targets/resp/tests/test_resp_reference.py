@@ -1,4 +1,4 @@
-"""The reference parser follows every row of the contract, however the input is chunked."""
+"""The reference parser gives the right frames and errors, however the input is chunked."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
@@ -140,7 +139,7 @@ def test_each_type_of_resp3_gives_its_frame(data: bytes, frame: Frame) -> None:
         (b"$?\r\n", "invalid integer: ?"),
     ],
 )
-def test_error_messages_match_the_contract(data: bytes, message: str) -> None:
+def test_each_error_names_its_cause(data: bytes, message: str) -> None:
     assert refusal(data) == message
 
 
@@ -213,23 +212,6 @@ PARTS = (
     b"(1\r\n", b"~1\r\n", b"|1\r\n",
 )  # fmt: skip
 STREAMS = st.lists(st.sampled_from(PARTS), max_size=12).map(b"".join)
-
-
-@pytest.mark.integration
-@QUICK
-@given(STREAMS, st.booleans())
-def test_the_decoder_agrees_with_the_scanner(data: bytes, resp3: bool) -> None:
-    """They are independent implementations of the contract."""
-    units = scan(data, resp3=resp3)
-    refused = units[-1].refusal if units else ""
-    try:
-        count = len(decode(data, resp3=resp3))
-        message = ""
-    except ProtocolError as error:
-        count, message = len(error.frames), str(error)
-    assert count == sum(unit.complete for unit in units)
-    assert bool(message) == bool(refused)
-    assert message.startswith(refused)
 
 
 @pytest.mark.integration

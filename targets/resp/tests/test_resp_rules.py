@@ -1,19 +1,16 @@
 """Each rule catches a wrong parser, whatever its classes, and no correct one."""
 
-import dataclasses
-
 import pytest
 
-from fuzzfarm.targets.resp.checks import chunks, differential, parse, roundtrip, rules
+from fuzzfarm.targets.resp.checks import chunks, parse, roundtrip, rules
 from fuzzfarm.targets.resp.inputs.examples import examples
 from fuzzfarm.targets.resp.inputs.samples import SAMPLES
-from fuzzfarm.targets.resp.interface import Implementation, incremental
 from fuzzfarm.targets.resp.subjects.code_trials import TRIALS
-from fuzzfarm.targets.resp.subjects.reference import reference
-from fuzzfarm.targets.resp.tests import faulty_resp, own_parsers, own_resp3
+from fuzzfarm.targets.resp.tests import own_parsers, own_resp3
 from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.same_failure import error_of
 
 pytestmark = pytest.mark.integration
 CHECKS = {"roundtrip": roundtrip.check, "chunks": chunks.check, "parse": parse.check}
@@ -53,7 +50,7 @@ def run_examples(subject, names=CHECKS):
 
 def test_each_rule_has_a_wrong_parser():
     table = own_code.rules_of("resp")
-    assert list(BROKEN) == table[: table.index(rules.MALFORMED)]  # the rest is for built-in ones
+    assert {*BROKEN, rules.REPEATED_KEYS, rules.ATTRIBUTES} == set(table)  # see below for those
 
 
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)
@@ -71,7 +68,7 @@ def test_a_correct_parser_shows_all_types_and_passes(code):
     assert own_code.failures("resp", code, "resp3") == {}
 
 
-@pytest.mark.parametrize("code", STYLES)
+@pytest.mark.parametrize("code", [own_resp3.native, own_resp3.with_offsets])
 @pytest.mark.parametrize(
     ("kind", "change"),
     [
@@ -127,6 +124,64 @@ def test_a_parser_owes_only_the_part_of_resp3_that_it_has_shown(monkeypatch):
         run_examples(subject)
 
 
+REPEATED = b"%3\r\n+a\r\n:1\r\n+b\r\n:2\r\n+a\r\n:3\r\n"
+
+
+@pytest.mark.parametrize(
+    ("kept", "is_right"),
+    [
+        ([b"a", 1, b"b", 2], True),
+        ([b"a", 3, b"b", 2], True),
+        ([b"b", 2, b"a", 3], True),
+        ([b"a", 3], False),
+        ([b"a", None, b"b", 2], False),
+        ([b"a", 3, b"b", None], False),
+    ],
+)
+def test_a_map_may_keep_any_value_of_a_repeated_key_and_all_others(kept, is_right, monkeypatch):
+    subject = adapted(own_resp3.native)
+    monkeypatch.setitem(own_resp3.CHANGES, "%", lambda _: kept)
+    error = error_of(parse.check, b"*1\r\n" + REPEATED, subject)
+    assert (error and error.broken) is (None if is_right else rules.REPEATED_KEYS)
+
+
+def test_a_bug_in_another_type_is_not_blamed_on_a_repeated_key(monkeypatch):
+    monkeypatch.setitem(own_resp3.CHANGES, ":", abs)
+    parse.check(REPEATED.replace(b":2", b":-2"), adapted(own_resp3.native))
+
+
+@pytest.mark.parametrize(
+    ("stream", "is_right"),
+    [
+        (b"|1\r\n+a\r\n:1\r\n:2\r\n", True),
+        (b"*1\r\n|1\r\n+a\r\n:1\r\n:2\r\n", False),
+        (b"%1\r\n+k\r\n|0\r\n+v\r\n", False),
+    ],
+)
+def test_an_attribute_may_be_a_value_of_its_own_but_no_element(stream, is_right, monkeypatch):
+    monkeypatch.setattr(own_resp3, "FRAMES_AFTER_ATTRIBUTE", 0)
+    error = error_of(parse.check, stream, adapted(own_resp3.native))
+    assert (error and error.broken) is (None if is_right else rules.ATTRIBUTES)
+
+
+@pytest.mark.parametrize(
+    ("unknown", "declarations", "is_owed"),
+    [
+        ("!", "", True),
+        ("!", "lacks=bulk-errors", False),
+        ("!~", "", False),
+        ("!-", "", False),
+        ("!~", "resp3", True),
+    ],
+)
+def test_a_parser_of_the_rest_of_resp3_owes_bulk_errors(
+    unknown, declarations, is_owed, monkeypatch
+):
+    monkeypatch.setattr(own_resp3, "UNKNOWN", set(unknown))
+    error = error_of(parse.check, SAMPLES["!"].frame, adapted(own_resp3.native, declarations))
+    assert ("rejects or changes a bulk error" in str(error)) == is_owed
+
+
 def test_resp3_does_not_let_a_parser_give_up_the_old_nulls(monkeypatch):
     monkeypatch.setattr(own_resp3, "UNKNOWN", {b"$-1"})
     parse.check(b"$-1\r\n", adapted(own_resp3.native, "resp3"))
@@ -140,24 +195,12 @@ def test_a_negative_length_gives_no_further_elements(monkeypatch):
         parse.check(b"*9\r\n$-7\r\n", adapted(own_parsers.with_count))
 
 
-def test_another_parser_may_reject_what_the_reference_reads_as_null():
-    subject = Implementation("other", incremental(faulty_resp.Strict), baselines=(reference,))
-    differential.check(b":1\r\n$-5\r\n", subject)
-    subject = dataclasses.replace(subject, read=incremental(faulty_resp.EmptyForNull))
-    with pytest.raises(Violation, match="an error or a null is expected"):
-        differential.check(b"$-5\r\n", subject)
-
-
 @pytest.mark.parametrize("number", [b"0" * 5000, b"-" + b"0" * 5000, b"0" * 5000 + b"7"], ids=len)
 def test_a_big_number_may_lose_any_number_of_leading_zeros(number):
-    chunks.check(b"(%b\r\n" % number, reference())
+    chunks.check(b"(%b\r\n" % number, own_code.shipped("resp", "reference"))
 
 
 def test_the_trial_of_each_word_has_enough_inputs():
     for code in (own_resp3.native, own_parsers.commands_only):
         for trial in TRIALS.features(adapted(code)):
             assert trial.key == "linear" or len(trial.inputs) >= 3, trial.declaration
-
-
-def test_the_examples_pass_on_the_reference():
-    run_examples(reference())

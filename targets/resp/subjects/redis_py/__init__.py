@@ -1,1 +1,0 @@
-"""The adapters for redis-py, and the checks of its complete clients."""
