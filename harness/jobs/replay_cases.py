@@ -23,6 +23,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.targets.discovery import retired
 from fuzzfarm.targets.discovery.own_code import named_in, selection_of, with_isolation
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
@@ -117,6 +118,8 @@ def target_of(crash: Crash, registry: Registry) -> Found:
             f"{crash.id} was imported from a report, so it has no program to run: import its "
             "input with `triage import FILE --on SELECTION`"
         )
+    if crash.target in retired.TARGETS - registry.found.keys():
+        raise FarmError(f"the target {crash.target} is retired: {retired.ADVICE}")
     if crash.target not in registry.found:
         raise FarmError(
             f"{crash.id} belongs to the target {crash.target!r}, which is not available here: run "

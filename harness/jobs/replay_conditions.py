@@ -18,8 +18,9 @@ from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import replay_reach
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.discovery import server_subjects
+from fuzzfarm.targets.discovery import retired, server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.support.user_code import located, portable
@@ -54,6 +55,8 @@ SCHEMA: Final = "`response_schema`"
 CREDENTIALS: Final = "`login` or `password`"
 PRIVATE: Final = "`private`"
 PUBLIC: Final = "`public`"
+ADAPTER: Final = "the adapter of the library"
+OWN_CHECKS: Final = "the library's own checks"
 _DETECTOR: Final = "the {} injection detector"
 _PROMISE: Final = "the promise {}"
 _DEADLINE: Final = "`limits.{}`"
@@ -68,6 +71,8 @@ Conditions = dict[str, str | float]
 def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
     """Return the conditions of a job without which one of its failures would go unnoticed."""
     needs = [*_shown_by(failure, job.selected.name), *replay_reach.source_needs(job)]
+    if job.selected.subject.shipped and job.selected.subject.package:
+        needs.append(Need(ADAPTER))
     now = _conditions(job)
     for name, rule in _relevant(failure, job):
         if now.get(name):
@@ -96,6 +101,15 @@ def _of_contract(job: Job, failure: Failure) -> Iterator[Need]:
 
 def needs_of_stored(crash: Crash) -> tuple[Need, ...]:
     """Return the needs of a crash's latest failure, or those that an older record implies."""
+    needs = _recorded_needs(crash)
+    if crash.target not in retired.PARTS or Need(ADAPTER) in needs:
+        return needs
+    if retired.had_own_checks(parse(crash.example.selection)):
+        return (Need(OWN_CHECKS), *needs)
+    return needs
+
+
+def _recorded_needs(crash: Crash) -> tuple[Need, ...]:
     failing = [trial for trial in crash.trials.values() if trial.failed]
     for trial in sorted(failing, key=lambda trial: -trial.time_s):
         if trial.needs is not None:
@@ -112,8 +126,10 @@ def unmet(job: Job, needs: Iterable[Need]) -> str:
     for need in needs:
         if need.name in replay_reach.NAMES:  # only the outcome of a replay can be judged by these
             continue
-        if need.name == stored_contracts.NEED:  # it has become a part of the job
+        if need.name in (stored_contracts.NEED, ADAPTER):  # these have become parts of the job
             continue
+        if need.name == OWN_CHECKS:
+            return f"the check that saw the crash is retired: {retired.ADVICE}"
         if reason := need.unmet_by(_value(job, need)):
             return reason
     return ""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -21,9 +20,7 @@ from fuzzfarm.harness.output import (
     open_crashes,
 )
 from fuzzfarm.harness.output.run_record import RunRecord
-from fuzzfarm.harness.planning.project_python import finding
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
-from fuzzfarm.targets.discovery import real_subjects
 from fuzzfarm.targets.discovery.own_code import command_form
 from fuzzfarm.targets.discovery.patterns import names_in
 from fuzzfarm.targets.discovery.project_code import with_settings
@@ -104,29 +101,12 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
     home = found[0] if found else ""
     if contract_lines.worth_saving(record.contracts):
         return f"fuzz run {command_form(record.selections, with_settings)} --save{home}"
-    if words := _real_subjects(record):
-        if python := finding.remembered():  # another environment has other subjects
-            words += ["--python", python]
-        return f"fuzz run {shlex.join(words)}{home}"
     if record.references >= record.finished.keys():
         return f"fuzz list {min(record.references).partition(':')[0]}"
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if 0 < len(record.selections) <= MOST_SELECTIONS and any(map(_is_coverable, guided)):
         return f"fuzz coverage {command_form(record.selections, with_settings)}{home}"
     return f"reports build{home}"
-
-
-def _real_subjects(record: RunRecord) -> list[str]:
-    """Return the selections of installed subjects for whose checks the run used references."""
-    jobs = {job: record.full_names.get(job, job).partition("#")[0] for job in record.finished}
-    targets = {jobs[job].partition(":")[0] for job in record.references & jobs.keys()}
-    if any(name.partition(":")[0] not in targets for name in jobs.values()):
-        return []  # the user has chosen other code as well
-    return [
-        text
-        for target in sorted(targets)
-        for text in real_subjects.untested(target, record.selections, jobs.values())
-    ]
 
 
 def _is_coverable(job: str) -> bool:

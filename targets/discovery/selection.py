@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery import (
     cluster_tables,
     default_subjects,
     lost_subjects,
+    retired,
     server_subjects,
 )
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
@@ -138,6 +139,7 @@ def _of_pattern(pattern: Pattern, registry: Registry) -> list[Selected]:
 
 def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
     pattern = dataclasses.replace(pattern, target=_cased(pattern.target, registry.found))
+    _must_exist_today(pattern, registry)
     targets = _targets(pattern, registry)
     if pattern.check is not None:
         names = {name for found in targets for name in found.target.checks}
@@ -174,6 +176,17 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
     if not selected:
         _explain_nothing(pattern, targets)
     return selected
+
+
+def _must_exist_today(pattern: Pattern, registry: Registry) -> None:
+    """Raise FarmError if a pattern names something retired, and nothing of the user's instead."""
+    reason = retired.reason(pattern)
+    found = registry.found.get(pattern.target)
+    is_broken = any(item.name == pattern.target for item in registry.broken)
+    if not reason or is_broken or (found is not None and not found.built_in):
+        return
+    if pattern.subject not in attached_servers.entries():
+        raise FarmError(reason)
 
 
 def _explain_nothing(pattern: Pattern, targets: list[Found]) -> NoReturn:
