@@ -19,7 +19,6 @@ from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.support.help_pages import GroupedCommands
 from fuzzfarm.harness.support.home import Home, default_root, find_home, home_option, write_atomic
-from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.changes import comparing
 from fuzzfarm.reports.changes.records import Tonight
@@ -157,19 +156,6 @@ def _of_run(home: Home, name: str | None, form: str, option: str) -> str:
         tonight = Tonight([run.name] if name else ())
         changes = comparing.latest(home, tonight, [*stored.values()])
     return markdown(run, stored, option, groups, changes)
-
-
-@reports.command("bench")
-@click.argument("results", type=pathlib.Path)
-def bench(results: pathlib.Path) -> None:
-    """Print the results file of `fuzz bench bugs` or `fuzz bench choices` as Markdown.
-
-    \b
-    Examples:
-      reports bench results.json               # print the tables
-      reports bench results.json > results.md  # save them
-    """
-    click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 
 def as_json(run: LoggedRun, stored: dict[str, Crash], groups: Sequence[CrashesGrouped] = ()) -> str:

@@ -2,7 +2,7 @@
 
 A search that found branches in its latest doublings of effort tends to find more in the next ones.
 Each discovery is therefore weighted by how late it came, and the sum gives the rate of a Poisson
-process. `fuzz bench estimate` checks the result, and `--fit` derives the constants.
+process. The constants were fitted to recorded runs.
 
 A discovery is an input of the search that raises the number of branches. Go reports coverage in
 intervals, so its close discoveries count as one.

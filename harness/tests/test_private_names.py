@@ -55,8 +55,6 @@ EXCEPTIONS = {
     # An exported test runs without fuzzfarm.
     "triage/export/templates/properties.py.txt": {"_hypothesis_internal_use_reproduce_failure"},
 }
-BASELINES = "reports/bench/suites/plugins/"
-"""The plugins that measure other tools. They are copied to environments without fuzzfarm."""
 
 IMPORTS = [f"{verb} {library}" for verb in ("import", "from") for library in (*PUBLIC, "pytest")]
 MODULE_IN_TEXT = re.compile(
@@ -165,7 +163,7 @@ def test_only_the_adapters_use_private_names():
     found = {}
     for file in own_files():
         is_code = file.is_python or re.fullmatch(r"triage/export/.*\.py\.txt", file.path)
-        is_exempt = file.is_test or file.path.startswith((ADAPTERS, BASELINES))
+        is_exempt = file.is_test or file.path.startswith(ADAPTERS)
         if is_code and not is_exempt and (names := private_names(file.path, file.text)):
             found[file.path] = names
     assert found == EXCEPTIONS, f"add an operation to the library's adapter in {ADAPTERS}"

@@ -48,8 +48,6 @@ class Command:
     """Whether stdout is read along with stderr. Otherwise it is discarded."""
     ready_at: Callable[[bytes], float | None] = lambda _: None
     """A function that returns the Unix time of the first execution, if its line contains one."""
-    is_done: Callable[[float], bool] | None = None
-    """A function that gets the CPU seconds of each measurement, and can end the command early."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -99,7 +97,7 @@ def run(
         finally:
             os.close(theirs)
         output = _Output(child.pid, pipe, command, read, meter)
-        stopped = _wait_for_budget(child.pid, output, budget, command.is_done)
+        stopped = _wait_for_budget(child.pid, output, budget)
         stop(child, command, output.read_for)
         main_s = output.main_since_start_s()
         _kill(child)
@@ -256,20 +254,15 @@ class _Output:
         return True
 
 
-def _wait_for_budget(
-    pid: int, output: _Output, budget: Budget, is_done: Callable[[float], bool] | None
-) -> bool:
+def _wait_for_budget(pid: int, output: _Output, budget: Budget) -> bool:
     """Wait until the command exits, and return False, or until it has to be stopped."""
     marked_cpu_s = 0.0
     marked_s = time.monotonic()
-    poll_s = POLL_S if is_done is None else FAST_POLL_S
     while _is_running(pid):
         used_s = output.measure().cpu_s
         if used_s >= marked_cpu_s + _PROGRESS_S:
             marked_cpu_s = used_s
             marked_s = time.monotonic()
-        if is_done is not None and is_done(used_s):
-            return True
         left_s = budget(output.start_s) - used_s
         if left_s <= 0 or time.monotonic() - marked_s > IDLE_S:
             return True
@@ -277,5 +270,5 @@ def _wait_for_budget(
             output.read_for(FAST_POLL_S)
         else:
             # A tool with a supervisor and a worker can use two CPU seconds in one second.
-            output.read_for(max(0.01, min(poll_s, left_s / 2)))
+            output.read_for(max(0.01, min(POLL_S, left_s / 2)))
     return False

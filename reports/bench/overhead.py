@@ -46,10 +46,9 @@ SILENCE_S = 120.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Side:
-    """A module that runs the check, its `Spec.sandbox`, and whether it uses the check's grammar."""
+    """A module that runs the check, and whether it uses the check's grammar."""
 
     module: str = "fuzzfarm.harness.engines.atheris.worker"
-    sandbox: str = ""
     grammar: bool = False
 
 
@@ -70,7 +69,6 @@ class Case:
     goal: float
     first: bytes = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"
     """An input that both sides start with, in addition to the check's seeds."""
-    sys_path: tuple[str, ...] = ()
 
 
 FORMATS = "fuzzfarm.reports.bench.formats"
@@ -83,7 +81,6 @@ CASES = (
     Case("mysql:packets@reference", "fuzzfarm.targets.mysql", "packets", "reference", 10_000, 1.5),
     Case("path:total@reference", "fuzzfarm.targets.path", "total", "reference", 50_000, 1.0),
     Case("wasm:load@reference", "fuzzfarm.targets.wasm", "load", "reference", 5_000, 1.0),
-    Case("formats:total@reference", "fuzzfarm.targets.formats", "total", "reference", 1_500, 1.0),
     Case("nothing (the floor)", FORMATS, "nothing", "none", 1_000_000, 0.0),
 )
 MUTATIONS = 2000
@@ -272,8 +269,6 @@ def _spec(
         event_fd=fds[0],
         stats_fd=fds[1],
         plain_mutations=not side.grammar,
-        sys_path=case.sys_path,
-        sandbox=side.sandbox,
     )
     path = scratch / "spec.json"
     spec.write(path)

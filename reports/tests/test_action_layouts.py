@@ -141,10 +141,10 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
 @pytest.mark.core
 def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.Path) -> None:
     key = str(pyrage.x25519.Identity.generate().to_public())
-    inputs = {"select": "formats:total@tomlkit --executions 20", "public-key": key}
+    inputs = {"select": "sql:total@sqlglot --executions 20", "public-key": key}
     done = play(Layout({}, inputs=inputs), tmp_path)
     assert done.outputs["code"] in ("0", "1"), done.log
-    assert "@tomlkit" in done.summary
+    assert "@sqlglot" in done.summary
 
 
 def checkout(folder: pathlib.Path, files: dict[str, str]) -> python_layout.ProjectLayout:

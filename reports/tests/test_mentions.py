@@ -11,7 +11,6 @@ from markdown_it import MarkdownIt
 from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.action import workflow_output
 from fuzzfarm.reports.action.step import ActionOutcome
 from fuzzfarm.reports.fold import fold
@@ -48,17 +47,6 @@ def comments(text: str) -> str:
     return "\n\n".join((*pages, body.closed(crash, trial), body.reopened(crash, trial)))
 
 
-def benchmarks(text: str) -> str:
-    runs = [{"seconds": 1.0, "check": text, "data": ""}]
-    row = dict.fromkeys(("bug", "selection", "case", "package"), text) | {
-        "sides": dict.fromkeys(("fuzzfarm", "ours", text), runs),
-        "limit_s": 9.0,
-        "against": {text: {"verdict": text, "p": 0.5, "ratio": 1.0}},
-    }
-    record = {"seconds": 1.0, "rule": text, "rows": [row]}
-    return "\n".join(benchmark.markdown(record | {"bench": it}) for it in ("bugs", "choices"))
-
-
 WRITERS = {
     "issue": lambda it: body.issue(crash_with(it), body.TargetContent(((it, it),), no_test=it)),
     "private report": lambda it: body.private(crash_with(it), body.TargetContent(), it),
@@ -72,7 +60,6 @@ WRITERS = {
     "nightly table": lambda it: table.markdown(
         [JobResult(NightlyJob(it, (it,), 1.0), FAILED, it, 1.0, (ThresholdRow(it, it, it),), (it,))]
     ),
-    "benchmarks": benchmarks,
 }
 
 

@@ -11,7 +11,7 @@ from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.libraries.hypothesis_internals import process
 
 _OWN: Final = re.compile(
-    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*"
+    r"fuzzfarm(\.harness.*|\.reports.*|\.triage.*"
     r"|\.targets\.(support|frontends\.(pytest|pyfunction))\..+"
     r"|\.targets(\.\w+|\.(toolkit|support|discovery|frontends)\.\w+)?)?"
 )

@@ -7,7 +7,6 @@ import time
 
 import pytest
 
-import fuzzfarm
 from fuzzfarm.harness.corpora.archive import local_corpus, pack
 from fuzzfarm.harness.corpora.archive.pack import Key, PackedInput
 from fuzzfarm.harness.crashes import rulings, store
@@ -25,7 +24,6 @@ from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.account import settled
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.workers.protocol.corpus_index import CorpusIndex
-from fuzzfarm.reports.bench.commands import distributed as benchmark
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
 FINISHED = events.JobFinished(100, 7, 9, 1, 0, 2.0, 1.0, 0.0, None, 0, 0)
@@ -374,14 +372,3 @@ def test_no_field_of_an_event_is_trusted(cluster):
     log = [events.to_json(envelope) for envelope in cluster.envelopes]
     assert not any("\\u001b" in text or len(text) > 20_000 for text in log)
     assert sum("invalid event" in text for text in log) == 1
-
-
-@pytest.mark.integration
-@pytest.mark.core
-def test_the_benchmark_runs(monkeypatch, capsys):
-    """The recording has a fixed amount of work, so that it has inputs on a slow machine too."""
-    usual = fuzzfarm.run
-    counted = {"seconds": None, "executions": 100, "seed": 1}
-    monkeypatch.setattr(fuzzfarm, "run", lambda request: usual(request | counted))
-    assert benchmark.command([JOB, "--nodes", "2", "--seconds", "3"], standalone_mode=False) == 0
-    assert "coordinator: cores" in capsys.readouterr().out

@@ -42,7 +42,7 @@ _OF_SPANS: Final = {
     "hoist": 3.0,
     "options": 5.0,
 }
-"""The default weights of the mutation operators, as tuned with `fuzz bench choices`."""
+"""The default weights of the mutation operators, chosen by measurement."""
 _WAYS: Final = {**_OF_VALUES, **_OF_SPANS}
 
 

@@ -226,5 +226,4 @@ def test_only_engines_test_the_kind_of_a_check():
                             found.add(path.relative_to(ROOT).as_posix())
     assert found == {
         "targets/toolkit/hypothesis_tests.py",  # it defines what Property and Machine mean
-        "reports/bench/choices/planted.py",  # this benchmark selects state machines
     }

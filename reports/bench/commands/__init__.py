@@ -6,13 +6,9 @@ import click
 
 from fuzzfarm.harness.support.subcommands import Verbs
 
-VERBS = (
-    "keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites",
-    "coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire",
-    "distributed", "estimate", "groups", "nights", "size", "subjects", "real-bugs",
-)  # fmt: skip
+VERBS = ("real-bugs", "harnesses", "overhead", "fingerprint")
 
 
-@click.group("bench", cls=Verbs, package=__name__, verbs=VERBS, aliases={"cluster": "distributed"})
+@click.group("bench", cls=Verbs, package=__name__, verbs=VERBS)
 def command() -> None:
     """Benchmark fuzzfarm itself."""

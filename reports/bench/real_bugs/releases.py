@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import json
 import os
 import pathlib
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import Final
 
 from fuzzfarm.reports.bench.real_bugs.catalog import Entry
-from fuzzfarm.reports.bench.suites.installing import PYTHON, digest
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import uv
+
+PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 
 _LIMIT_S = 600.0
 
@@ -51,7 +54,7 @@ class Cache:
             if needs:
                 _uv("pip", "install", "--compile-bytecode", "--python", str(new), *needs)
 
-        return self._kept(f"venv-{PYTHON}-{digest(needs)}", create)
+        return self._kept(f"venv-{PYTHON}-{_digest(needs)}", create)
 
     def node_modules(self, entry: Entry) -> pathlib.Path:
         """Return the folder with the entry's JavaScript dependencies."""
@@ -60,7 +63,7 @@ class Cache:
             call(new.parent, "npm", "install", "--ignore-scripts", "--prefix", ".", *entry.needs)
             (new.parent / "node_modules").rename(new)
 
-        return self._kept(f"node-{digest(tuple(entry.needs))}", install)
+        return self._kept(f"node-{_digest(entry.needs)}", install)
 
     def _kept(self, name: str, create: Callable[[pathlib.Path], None]) -> pathlib.Path:
         kept = self.folder / name
@@ -76,6 +79,10 @@ class Cache:
             finally:
                 shutil.rmtree(partial)
         return kept
+
+
+def _digest(needs: Sequence[str]) -> str:
+    return hashlib.sha256(" ".join(needs).encode()).hexdigest()[:8]
 
 
 def _unpack(entry: Entry, version: str, new: pathlib.Path) -> None:

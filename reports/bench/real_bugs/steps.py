@@ -18,7 +18,6 @@ from fuzzfarm.reports.bench.real_bugs import outcomes
 from fuzzfarm.reports.bench.real_bugs.catalog import PROJECTS, Bug, Entry, Upgrade
 from fuzzfarm.reports.bench.real_bugs.outcomes import Outcome
 from fuzzfarm.reports.bench.real_bugs.releases import Cache, call
-from fuzzfarm.reports.bench.subjects.projects import commit_all
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -203,7 +202,10 @@ class Checkout:
             if edit["old"] not in (text := _text(file)):
                 raise FarmError(f"{edit['file']} lacks {edit['old']!r}: correct the entry's edits")
             _write(file, text.replace(edit["old"], edit["new"]))
-        commit_all(self.folder)
+        git.output(self.folder, "add", "--all")
+        author = ("-c", "user.name=fuzzfarm", "-c", "user.email=fuzzfarm@localhost")
+        options = ("--allow-empty", "--no-gpg-sign", "--no-verify", "--message", "base")
+        git.output(self.folder, *author, "commit", *options)
 
     def upgrade(self, older: str, newer: str) -> None:
         """Replace the files of one release with those of another, without a commit."""

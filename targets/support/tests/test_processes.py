@@ -22,7 +22,6 @@ PROCESS_DATA = re.compile(
 )
 OWN_READERS = {
     "harness/sandbox/seccomp.py": "It needs the reason for which a read fails.",
-    "reports/bench/size.py": "The code runs in the program that is measured.",
     "targets/kit/writing.py": "The code runs in an exported test, without fuzzfarm.",
     "targets/toolkit/servers/observation.py": "It keeps a file open to read it in each execution.",
     "targets/toolkit/wire/activity.py": "It keeps files open to read them in each execution.",

@@ -1,1 +1,0 @@
-"""Compares the CPU time that the choices engine and other tools need to find known deep bugs."""

@@ -1,1 +1,0 @@
-"""Modules with one deep bug each. They are separate from the tests, which are not instrumented."""

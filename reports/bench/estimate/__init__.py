@@ -1,1 +1,0 @@
-"""The check of the estimate: pairs of a run and its continuation."""

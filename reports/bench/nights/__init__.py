@@ -1,1 +1,0 @@
-"""Measures how nightly runs build on each other."""

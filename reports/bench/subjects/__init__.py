@@ -1,1 +1,0 @@
-"""`fuzz bench subjects`: the share of one-line faults in real packages that fail the gate."""

@@ -1,1 +1,0 @@
-"""Compares `fuzz run` with repeated pytest and `hypothesis fuzz` on Hypothesis suites."""
