@@ -308,7 +308,6 @@ def test_a_feature_that_needs_linux_is_rejected_in_one_line(farm, command):
                 "path",
                 "mysql",
                 "wasm",
-                "formats",
                 "kv:machine",
                 "scheduler",
             )

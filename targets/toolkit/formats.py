@@ -88,7 +88,7 @@ def _request_target(data: bytes) -> bytes:
 
 def _of_formats(name: str, grammar: str = "GRAMMAR", corpus: str = "") -> Format:
     seeds = f"formats/{corpus or name}"
-    return Format(f"formats.{name}.grammar:{grammar}", seeds, f"{seeds}.txt")
+    return Format(f"toolkit.grammars.{name}:{grammar}", seeds, f"{seeds}.txt")
 
 
 def _wrapped(inner: Format, unwrap: Callable[[bytes], bytes]) -> Format:
@@ -100,7 +100,7 @@ FORMATS: Final = {
     "cbor": _of_formats("cbor"),
     "cookie": _wrapped(_of_formats("cookies", "COOKIES", "fields"), _field_value),
     "cron": Format("scheduler.inputs.grammar:GRAMMAR"),
-    "dns": Format("gossip.dns:GRAMMAR", "gossip/packets"),
+    "dns": Format("gossip.inputs.grammar:GRAMMAR", "gossip/packets"),
     "header": _of_formats("cookies", corpus="fields"),
     "header-value": _wrapped(_of_formats("cookies", corpus="fields"), _field_value),
     "http": _of_formats("http1"),

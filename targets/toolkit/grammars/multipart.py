@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.formats.multipart.parameters import parameters
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar, editing
+from fuzzfarm.targets.toolkit.grammars.header_parameters import parameters
 
 Words = tuple[bytes, ...]
 ODD: Final = 0.015

@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.formats.multipart.parameters import parameters
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar, editing
+from fuzzfarm.targets.toolkit.grammars.header_parameters import parameters
 
 Words = tuple[bytes, ...]
 _PIECES: Final = re.compile(rb"[A-Za-z0-9]+|.", re.DOTALL)

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.formats.grammar import framed
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 from fuzzfarm.targets.toolkit.grammar import Grammar, Tokens
 
@@ -200,14 +198,6 @@ def tokens(data: bytes) -> Tokens:
         pieces.append(data[at:end])
         at = end
     return pieces
-
-
-def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """Return the content of the first short string and a function that frames new content."""
-    for token in tokens(data):
-        if 0xA1 <= token[0] < 0xC0 and len(token) > 1:
-            return token[1:], framed(b"\xdb")
-    return None
 
 
 def unit(pieces: Tokens, at: int) -> int:

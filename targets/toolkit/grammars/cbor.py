@@ -6,7 +6,6 @@ import struct
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.formats.grammar import framed
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 from fuzzfarm.targets.toolkit.grammar import Grammar, Tokens
 
@@ -308,21 +307,6 @@ def tokens(data: bytes) -> Tokens:
         pieces.append(data[at:end])
         at = end
     return pieces
-
-
-def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """Return the content of the first string and a function that frames and tags new content."""
-    tags = b""
-    for token in tokens(data):
-        major, low = token[0] >> 5, token[0] & 31
-        if major == 6:
-            tags += token
-            continue
-        head_bytes = 1 + (1 << (low - 24) if 24 <= low <= 27 else 0)
-        if major in (2, 3) and low < 28 and len(token) > head_bytes:
-            return token[head_bytes:], framed(tags + bytes((major << 5 | 26,)))
-        tags = b""
-    return None
 
 
 def unit(pieces: Tokens, at: int) -> int:

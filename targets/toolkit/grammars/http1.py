@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.formats.http1 import pools
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar, editing
+from fuzzfarm.targets.toolkit.grammars import http1_pools as pools
 
 ODD: Final = 0.02
 """The probability that a word is unusual or invalid."""

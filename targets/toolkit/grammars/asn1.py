@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.formats.grammar import framed
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 from fuzzfarm.targets.toolkit.grammar import Grammar, Tokens
 
@@ -316,15 +315,6 @@ def tokens(data: bytes) -> Tokens:
         pieces.append(data[at:end])
         at = end
     return pieces
-
-
-def payload(data: bytes) -> tuple[bytes, Callable[[bytes], bytes]] | None:
-    """Return the content of the last primitive element and a function that frames new content."""
-    for piece_ in reversed(tokens(data)):
-        end, length, constructed = _head(piece_, 0)
-        if not constructed and 0 < length <= len(piece_) - end and piece_[0] & 31 != 31:
-            return piece_[end:], framed(piece_[:1] + b"\x84")
-    return None
 
 
 def unit(pieces: Tokens, at: int) -> int:

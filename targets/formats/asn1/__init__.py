@@ -1,1 +1,0 @@
-"""ASN.1 BER, CER and DER: a strict reader of X.690, and pyasn1."""

@@ -1,1 +1,0 @@
-"""HTTP header values: cookies, parameters, weighted lists, ranges, dates and entity tags."""

@@ -1,1 +1,0 @@
-"""JSON: a strict reader of RFC 8259, and the parsers json, orjson, ujson, simplejson, rapidjson."""

@@ -1,1 +1,0 @@
-"""MessagePack: a strict reader of the specification, and msgpack in C and in Python, ormsgpack."""

@@ -1,0 +1,1 @@
+"""The grammars of `--format` that belong to no target."""
