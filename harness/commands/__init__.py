@@ -22,7 +22,6 @@ VERBS = (
     "distributed",
     "doctor",
 )
-ALIASES = {"cluster": "distributed"}
 SECTIONS = {
     "Everyday commands": {
         "run": "Fuzz Python code, fuzz targets in Rust, C, C++ or Go, servers or clusters.",
@@ -66,7 +65,6 @@ OFFERS = "fuzzfarm.verbs"
     cls=Verbs,
     package="fuzzfarm.harness.commands",
     verbs=VERBS,
-    aliases=ALIASES,
     offers=OFFERS,
     sections=SECTIONS,
 )

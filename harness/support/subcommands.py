@@ -5,7 +5,7 @@ from __future__ import annotations
 import difflib
 import importlib
 import keyword
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import click
@@ -35,18 +35,13 @@ class Verbs(GroupedCommands):
         package: str,
         verbs: Sequence[str],
         offers: str = "",
-        aliases: Mapping[str, str] | None = None,
         **settings: Any,
     ) -> None:
-        """Create the group. `offers` is the entry-point group of further subcommands, or "".
-
-        `aliases` maps earlier names, which the help does not list, to the current ones.
-        """
+        """Create the group. `offers` is the entry-point group of further subcommands, or ""."""
         super().__init__(*args, **settings)
         self._package = package
         self._verbs = verbs
         self._offers = offers
-        self._aliases = aliases or {}
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
         """Return the subcommand names in workflow order, followed by those from entry points."""
@@ -58,7 +53,6 @@ class Verbs(GroupedCommands):
         cmd_name: str,
     ) -> click.Command | None:
         """Import and return the subcommand, or return None if it does not exist."""
-        cmd_name = self._aliases.get(cmd_name, cmd_name)
         if cmd_name not in self._verbs:
             item = self._offered().get(cmd_name)
             return None if item is None else item.load()

@@ -190,7 +190,7 @@ for number, line in enumerate(requests):
 """
 
 
-def scripted(tmp_path, *, greeting="fuzzfarm 1 python normalize", reply="''", after=0, keys=""):
+def scripted(tmp_path, *, greeting="fuzzfarm 2 python normalize", reply="''", after=0, keys=""):
     (tmp_path / "edge.py").write_text(SCRIPT.format(greeting=greeting, reply=reply, after=after))
     entry = f"command = [{sys.executable!r}, 'edge.py']\nname = 'edge'\n{keys}"
     (tmp_path / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
@@ -203,8 +203,8 @@ def scripted(tmp_path, *, greeting="fuzzfarm 1 python normalize", reply="''", af
     [
         pytest.param({"reply": "'fine'"}, "begins with 'fine'", id="malformed"),
         pytest.param({"reply": "'error s21'", "after": 20}, "cannot answer", id="late"),
-        pytest.param({"greeting": "fuzzfarm 3 c normalize"}, "protocol version 3", id="version"),
-        pytest.param({"greeting": "fuzzfarm 1 c parse"}, "needs normalize", id="operation"),
+        pytest.param({"greeting": "fuzzfarm 1 c normalize"}, "write `fuzzfarm 2`", id="version"),
+        pytest.param({"greeting": "fuzzfarm 2 c parse"}, "needs normalize", id="operation"),
         pytest.param({"keys": "linear = true"}, "only Python code", id="feature"),
         pytest.param({"keys": "build = 1"}, "build = 1 has the wrong type", id="setting"),
     ],

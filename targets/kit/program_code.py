@@ -43,11 +43,6 @@ class ProgramCode(Code):
         self.allow = tuple(record.get("allow", ()))
         self.only_allow = tuple(record.get("only-allow", ()))
         self.program.rules = ErrorRules(self.allow, self.only_allow, program.glue_files)
-        if (self.allow or self.only_allow) and self.program.greeting.version == 1:
-            raise ProgramError(
-                f"{program.subject} does not report the classes of its errors: remove `allow` and "
-                "`only-allow`, or move its calls to the adapter that `fuzz new` writes now"
-            )
         # The scripts of findings import the code, and running them yields the calls to show.
         module = sys.modules[settings.MODULE] = types.ModuleType(settings.MODULE)
         setattr(module, program.name, types.SimpleNamespace(**{self.interface.name: self.function}))

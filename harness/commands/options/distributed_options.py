@@ -9,7 +9,6 @@ import click
 
 _Command = TypeVar("_Command", bound=Callable[..., Any])
 
-_ALIAS = "fuzzfarm.cluster"
 DISTRIBUTE = (
     "Run on the nodes of the dask scheduler at ADDRESS, such as tls://scheduler:8786. Use 'local' "
     "to start a cluster on this machine. --jobs then limits the workers on each node, or sets the "
@@ -37,19 +36,5 @@ def connection_options(command: _Command) -> _Command:
 
 def distributed_options(command: _Command) -> _Command:
     """Add `--distribute` and the options for the credentials, which are fields of `RunRequest`."""
-    # Click cannot hide one spelling of an option, so the earlier one is an option of its own.
-    alias = click.option(
-        "--cluster", "alias", hidden=True, expose_value=False, callback=_keep_alias, is_eager=True
-    )
-    option = click.option(
-        "--distribute", "cluster", metavar="ADDRESS", help=DISTRIBUTE, callback=_or_alias
-    )
-    return option(alias(connection_options(command)))
-
-
-def _keep_alias(context: click.Context, _option: click.Parameter, address: str | None) -> None:
-    context.meta[_ALIAS] = address
-
-
-def _or_alias(context: click.Context, _option: click.Parameter, address: str | None) -> str | None:
-    return context.meta.get(_ALIAS) if address is None else address
+    option = click.option("--distribute", "cluster", metavar="ADDRESS", help=DISTRIBUTE)
+    return option(connection_options(command))

@@ -225,22 +225,3 @@ def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
     if number == signal.SIGINT:
         assert done.code == 130
         assert "1 node with 1 core took part" in done.stdout
-
-
-@pytest.mark.integration
-@pytest.mark.core
-@pytest.mark.parametrize("command", ["run", "nightly"])
-def test_the_earlier_option_works_and_is_hidden(farm, command):
-    new, old = (farm.fuzz(command, it, "a.invalid") for it in ("--distribute", "--cluster"))
-    assert (old.code, old.stderr) == (new.code, new.stderr)
-    assert "--distribute tcp://a.invalid:8786: without TLS" in old.stderr
-    assert " --cluster" not in farm.fuzz(command, "--help").stdout
-
-
-@pytest.mark.integration
-@pytest.mark.core
-@pytest.mark.parametrize("group", [(), ("bench",)])
-def test_the_earlier_command_works_and_is_hidden(farm, group):
-    new, old = (farm.fuzz(*group, name, "--help") for name in ("distributed", "cluster"))
-    assert old.stdout.partition("\n")[2] == new.stdout.partition("\n")[2] != ""
-    assert "  cluster " not in farm.fuzz(*group, "--help").stdout

@@ -12,7 +12,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 VERSION: Final = 2
-VERSIONS: Final = ("1", "2")
 REQUESTS: Final = "FUZZFARM_REQUESTS"
 REPLIES: Final = "FUZZFARM_REPLIES"
 """The environment variables with the paths of the two named pipes."""
@@ -125,7 +124,6 @@ class Greeting(NamedTuple):
     operations: frozenset[str]
     is_forward_only: bool
     awaited: frozenset[str] = frozenset()
-    version: int = VERSION
     takes_batches: bool = False
     has_threads: bool = False
     """Whether it takes the request `together`."""
@@ -166,7 +164,7 @@ class Reply(NamedTuple):
 
 
 def greeting_in(line: bytes) -> Greeting:
-    """Parse the first line. Raise MalformedError if it is none of a known version.
+    """Parse the first line. Raise MalformedError if it is none of this version.
 
     >>> greeting_in(b"fuzzfarm 2 rust normalize async:normalize").operations
     frozenset({'normalize'})
@@ -177,8 +175,8 @@ def greeting_in(line: bytes) -> Greeting:
             f"is {quoted(line)}, and not `fuzzfarm {VERSION} LANGUAGE OPERATION...`"
         )
     _, version, language, *listed = words
-    if version not in VERSIONS:
-        raise MalformedError(f"is of protocol version {version}, and not {' or '.join(VERSIONS)}")
+    if version != str(VERSION):
+        raise MalformedError(f"is of protocol version {version}: write `fuzzfarm {VERSION}` there")
     marked = {word for word in listed if word.startswith(ASYNC)}
     operations = frozenset(listed) - marked - {FORWARD_ONLY, BATCHES, TOGETHER}
     awaited = frozenset(word.removeprefix(ASYNC) for word in marked)
@@ -187,7 +185,6 @@ def greeting_in(line: bytes) -> Greeting:
         operations,
         is_forward_only=FORWARD_ONLY in listed,
         awaited=awaited,
-        version=int(version),
         takes_batches=BATCHES in listed,
         has_threads=TOGETHER in listed,
     )

@@ -26,7 +26,7 @@ fs.writeFileSync("dist/digest.cjs", code.replace("export", "exports.normalize ="
 PROGRAM = """import fs from "node:fs";
 const replies = fs.openSync(process.env.FUZZFARM_REPLIES, "w");
 const requests = fs.createReadStream(process.env.FUZZFARM_REQUESTS);
-fs.writeSync(replies, "fuzzfarm 1 javascript normalize\\n");
+fs.writeSync(replies, "fuzzfarm 2 javascript normalize\\n");
 for await (const line of (await import("node:readline")).createInterface(requests)) {
   const { normalize } = await import("./dist/digest.cjs"); // only a call loads it
   const sql = Buffer.from(line.split(" ")[2].slice(1), "hex").toString();

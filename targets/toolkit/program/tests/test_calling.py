@@ -24,7 +24,7 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="programs need L
 SCRIPT = """import os, sys, time
 requests = open(os.environ["FUZZFARM_REQUESTS"])
 replies = open(os.environ["FUZZFARM_REPLIES"], "w", buffering=1)
-print("fuzzfarm 1 python store.new store.get store.set store.delete", *sys.argv[1:], file=replies)
+print("fuzzfarm 2 python store.new store.get store.set store.delete", *sys.argv[1:], file=replies)
 for line in requests:
     operation, now, *words = line.split()
     print("ok 0", flush=True)
