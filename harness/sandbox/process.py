@@ -25,7 +25,7 @@ from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, Policy, Rules
-from fuzzfarm.harness.sandbox.redirection import Redirection, unredirected
+from fuzzfarm.harness.sandbox.redirection import Redirection, Repeated, unredirected
 from fuzzfarm.targets.support import connects
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.blocked_calls import Observer
@@ -71,6 +71,8 @@ class Sandbox(Observer):
             else:
                 is_monitored = seccomp.install(policy, short)
             connects.defer_signals()
+            for name in ("chmod", "fchmod"):
+                Repeated(os, name, {})
         if is_monitored:
             os.environ[_MONITORED] = "1"
         has_view = is_monitored and is_rehearsed

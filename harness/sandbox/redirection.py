@@ -129,6 +129,24 @@ class _Open(_Function):
             raise
 
 
+class Repeated(_Function):
+    """A file function that is called again if a signal interrupts its wait for the monitor.
+
+    Python repeats only the calls that can block without a sandbox.
+    """
+
+    def __call__(self, /, *arguments: Any, **named: Any) -> Any:
+        """Call the function until it is not interrupted."""
+        while True:
+            try:
+                return self._original(*arguments, **named)
+            except InterruptedError:
+                continue
+            except BaseException as error:
+                error.__traceback__ = error.__traceback__ and error.__traceback__.tb_next
+                raise
+
+
 class _Entries:
     """The result of `os.scandir` for a folder with private entries."""
 

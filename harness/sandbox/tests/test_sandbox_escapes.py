@@ -126,6 +126,24 @@ LIBC.fchmod(os.open(victim, os.O_RDONLY), 0)
     assert snapshot(project.folder)["file"] == before
 
 
+@needs_landlock
+def test_a_timer_does_not_interrupt_a_change_of_mode(tmp_path):
+    check = """
+import signal
+descriptor, own = tempfile.mkstemp()
+signal.signal(signal.SIGALRM, lambda *_: None)
+signal.setitimer(signal.ITIMER_REAL, 0.0002, 0.0002)
+try:
+    for _ in range(500):
+        os.chmod(own, 0o600)
+        os.fchmod(descriptor, 0o600)
+finally:
+    signal.setitimer(signal.ITIMER_REAL, 0)
+"""
+    done = write_project(tmp_path, {"modes": check}).run("mine", executions=1)
+    assert done.code == 0, done.stdout + done.stderr
+
+
 REMOTE = "192.0.2.1"
 """An address reserved for documentation, which the test's namespace gives to itself."""
 _CONNECT = "import socket; socket.create_connection(({!r}, {}))"
