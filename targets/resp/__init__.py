@@ -48,7 +48,7 @@ TARGET = Target(
             f"{ME}.libraries.redis_py:Resp2Parser?linear",
             "the Python parser of redis-py for RESP2",
             package="redis",
-            instrument=("redis._parsers", "redis.exceptions"),
+            instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-resp3": shipped_subject(
@@ -56,7 +56,7 @@ TARGET = Target(
             f"{ME}.libraries.redis_py:Resp3Parser?resp3&linear",
             "the Python parser of redis-py for RESP3",
             package="redis",
-            instrument=("redis._parsers", "redis.exceptions"),
+            instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         CODE: YOURS,
