@@ -6,14 +6,12 @@ import contextlib
 import dataclasses
 import enum
 import pathlib
-import re
 import urllib.parse
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
-from fuzzfarm.targets.path.inputs import mount_prefixes
 from fuzzfarm.targets.path.inputs.request import ETAG, Request, parse
 from fuzzfarm.targets.path.inputs.site import SIBLING, Site
 from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED
@@ -53,38 +51,18 @@ class Features:
     """If it rejects a file's usual URL, it rejects other spellings too, such as `//a.txt`."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Mount:
-    """The behavior of a URL prefix at which one of the roots is served."""
-
-    index: bool = False
-    """Whether a request for a directory returns its index.html."""
-    listing: bool = False
-    """Whether a request for a directory without an index returns a listing."""
-    hidden: bool = True
-    """Whether names that start with a dot are served like other files."""
-    withheld: tuple[str, ...] = ()
-    """The prefixes of names that the server's rules cover, which are not ordinary files."""
-    only: re.Pattern[bytes] | None = None
-    """The pattern that a path must match to be served. None allows all paths."""
-
-
 Ask = Callable[[Request], Answer]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class FileServer:
-    """A subject of this target. `ask` sends one request and returns the response with any error."""
+    """A server or an application. `ask` returns the response to one request, with any error."""
 
     name: str
     ask: Ask
     site: Site
-    mounts: Mapping[bytes, Mount]
-    """Maps a path prefix, such as `/static` or the empty prefix, to its behavior."""
-    expects: Callable[[Request], Answer | None] | None = None
-    """Returns the exact expected response, if the server's rules are fully specified."""
     monitor: ResponseMonitor = dataclasses.field(default_factory=ResponseMonitor)
-    """The health of a user's server. Other subjects record nothing in it."""
+    """The health of the server."""
     watch: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
     """Returns the context of one execution, which reports the death of a user's server."""
     root_name: bytes = b""
@@ -93,9 +71,6 @@ class FileServer:
     """A folder below which a user's server may have its files."""
     refuses_links: bool = False
     """Whether the user has declared that no symbolic link may be followed out of the root."""
-
-    def __post_init__(self) -> None:
-        mount_prefixes.announce(self.mounts)
 
     def parse(self, data: bytes) -> Request:
         """Convert `data` to a request, and replace `{etag}` with the server's tag for the file."""

@@ -61,23 +61,22 @@ def parse(value: bytes, size: int) -> Ranges | None:
     return Ranges(count, tuple(found)) if count else None
 
 
-def part_problem(answer: Answer, content: bytes, requested: bytes, *, bodiless: bool) -> str:
+def part_problem(answer: Answer, content: bytes, requested: bytes) -> str:
     """Describe what is wrong with a 206 response to the ranges `requested`, or return ""."""
     if unit_of(requested) not in (None, b"bytes"):
         return "a part for a range of an unknown unit"
     ranges = parse(requested, len(content))
     kind = answer.header(b"content-type") or b""
     if kind.lower().startswith(b"multipart/"):
-        return "" if bodiless else _parts_problem(answer, kind, content, ranges)
+        return _parts_problem(answer, kind, content, ranges)
     header = answer.header(b"content-range")
     if header is None:
         return "a part that does not tell which part it is"
-    body = None if bodiless else answer.body
-    return _one_problem(header, body, content, ranges, inverted=_is_inverted(requested))
+    return _one_problem(header, answer.body, content, ranges, inverted=_is_inverted(requested))
 
 
 def refusal_problem(answer: Answer, content: bytes, requested: bytes) -> str:
-    """Describe what is wrong with a 400 or 416 response to the ranges `requested`, or return ""."""
+    """Describe what is wrong with a 416 response to the ranges `requested`, or return ""."""
     unit = unit_of(requested)
     if unit is not None and unit != b"bytes":
         return f"a range of an unknown unit has status {answer.status}"
@@ -114,7 +113,7 @@ def _is_inverted(requested: bytes) -> bool:
 
 def _one_problem(
     header: bytes,
-    body: bytes | None,
+    body: bytes,
     content: bytes,
     ranges: Ranges | None,
     *,
@@ -127,7 +126,7 @@ def _one_problem(
     first, last = int(matched[1]), int(matched[2])
     if not first <= last < len(content) or matched[3] not in (b"*", b"%d" % len(content)):
         return "a part that cannot be"
-    if body is not None and body != content[first : last + 1]:
+    if body != content[first : last + 1]:
         return "a part with another content"
     if ranges is None:
         return "a part for a range that ends before it starts" if inverted else ""

@@ -1,4 +1,4 @@
-"""The rules for every resolver of paths, and for the ranges of a user's server."""
+"""The rules for every resolver of paths, and for the responses of a server."""
 
 from __future__ import annotations
 
@@ -40,6 +40,11 @@ RANGES: Final = Rule(
     "A server's partial response is that part of its whole response.",
     "RFC 9110, section 14",
 )
+PRECONDITIONS: Final = Rule(
+    "preconditions",
+    "A server compares the entity tag that it sends, and its status fits the result.",
+    "RFC 9110, section 13",
+)
 CANONICAL: Final = Rule(
     "canonical",
     "A file whose usual URL is rejected is rejected in every spelling.",
@@ -48,5 +53,5 @@ CANONICAL: Final = Rule(
     needs=("canonical",),
 )
 OF_RESOLVERS: Final = (CONTAINED, REFUSES_LINKS, FINDS_FILES, DECODES, FINDS, REFUSES, CANONICAL)
-OF_OTHERS: Final = (RANGES,)
+OF_OTHERS: Final = (RANGES, PRECONDITIONS)
 """The rules that do not apply to the user's function or class."""

@@ -49,7 +49,7 @@ class ResponseMonitor:
     def __init__(self) -> None:
         self._first: Answer | None = None
         self._streak = 0
-        self.canaries: str | None = ""
+        self.canaries: str | None = None
         """Why the canaries cannot be reached, "" if they can, or None if that is unknown."""
         self.files: list[bytes] | None = None
         """The targets of some files for which the server has ranges, once they were looked for."""

@@ -1,6 +1,6 @@
 """The wording of violations whose crash keys are assembled from several phrases.
 
-The phrases come from the response parsers and from the range, precondition and header checks.
+The phrases come from the response parsers and from the checks of ranges.
 Crash IDs are made from those phrases, so they must never change. This table words them for readers.
 """
 
@@ -32,29 +32,6 @@ PHRASES: Final = {
     "a header that is no Latin-1": "a header that is not Latin-1",
     "no end within the time": "the response does not end before the timeout",
     "no answer": "no response",
-    "where nothing needs to be sent": "although the response should be 304",
-    "where no etag matches but If-Modified-Since": "by If-Modified-Since although no ETag matches",
-    "where no etag matches": "although no ETag matches",
-    "where nothing was asked": "although the request has no matching precondition",
-    "where the file is newer": "although the file is newer",
-    "where there is no date": "although the precondition has no valid date",
-    "where If-Match holds": "although If-Match holds",
-    "where If-Unmodified-Since holds": "although If-Unmodified-Since holds",
-    "sent again": "200 instead of 304",
-    "the etag matches beside an empty one": "the ETag matches in a list with an empty element",
-    "a range counts where": "Range is honored although",
-    "has another etag": "has a different ETag",
-    "an ETag that is none": "a malformed ETag",
-    "sent as another type": "is sent with the wrong Content-Type",
-    "an encoding that nobody asked for": (
-        "a Content-Encoding without Accept-Encoding in the request"
-    ),
-    "an encoding that the request refuses": (
-        "a Content-Encoding that the request excludes with q=0"
-    ),
-    "an encoding without Vary": "a Content-Encoding without Vary: Accept-Encoding",
-    "that cannot be read": "that is malformed",
-    "a file under another name": "Content-Disposition has the wrong file name",
     "a part for": "a partial response for",
     "a part that does not tell which part it is": "a partial response without Content-Range",
     "a part with a malformed": "a partial response with a malformed",

@@ -9,7 +9,7 @@ Each process creates the site in its own folder.
        secret.txt     file next to the roots, also of other types; secret/ has an index
        beyond/        target of the links in www/, which is forbidden
        linked/        target of the links in pub/, which is allowed
-       sites/         one directory per host, for the reference
+       sites/         one directory per host
 ```
 """
 

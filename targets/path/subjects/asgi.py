@@ -3,25 +3,31 @@ rejects."""
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import functools
 import re
 import urllib.parse
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, Final
 
-from fuzzfarm.targets.path.checks.response import NOTHING, REFUSED, Answer
+from fuzzfarm.targets.path.checks.response import REFUSED, Answer
 from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.path.subjects.logged_errors import Log
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 App = Callable[[Any, Any, Any], Awaitable[None]]
 
+PATIENCE_S: Final = 1.0
+"""The seconds after which the client leaves a response that does not end, such as a stream."""
 _TARGET = re.compile(rb"[\x21-\x7e]+")
 _VALUE = re.compile(rb"[^\0-\x08\x0a-\x1f\x7f]*")
 
 
-def asker(app: App, loop: Loop, log: Log) -> Callable[[Request], Answer]:
+def asker(app: App, log: Log) -> Callable[[Request], Answer]:
     """Return a function that sends a request to the application and returns the response."""
-    return lambda request: _ask(app, loop, log, request)
+    loop = functools.cache(Loop)  # it is made in the worker, because forks cannot share one
+    return lambda request: _ask(app, loop(), log, request)
 
 
 def scope_of(request: Request) -> dict[str, Any] | None:
@@ -56,15 +62,17 @@ class _Exchange:
         self.status = 0
         self.headers: tuple[tuple[bytes, bytes], ...] = ()
         self.body = bytearray()
-        self.ended = False
+        self.ended = asyncio.Event()
         self.problem = ""
         self._has_request = False
 
     async def receive(self) -> dict[str, Any]:
-        """Return the empty request body first, and a disconnect event after that."""
+        """Return the empty request body first, and a disconnect event after the response."""
         if not self._has_request:
             self._has_request = True
             return {"type": "http.request", "body": b"", "more_body": False}
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(self.ended.wait(), PATIENCE_S)
         return {"type": "http.disconnect"}
 
     async def send(self, message: dict[str, Any]) -> None:
@@ -75,10 +83,11 @@ class _Exchange:
             self.headers = tuple(
                 (bytes(name).lower(), bytes(value)) for name, value in message.get("headers", ())
             )
-        elif kind == "http.response.body" and self.status and not self.ended:
+        elif kind == "http.response.body" and self.status and not self.ended.is_set():
             self.body += message.get("body", b"")
-            self.ended = not message.get("more_body", False)
-        elif not (kind == "http.response.body" and self.ended):
+            if not message.get("more_body", False):
+                self.ended.set()
+        elif not (kind == "http.response.body" and self.ended.is_set()):
             self.problem = "messages out of order"
 
     def answer(self, error: BaseException | None) -> Answer:
@@ -90,7 +99,7 @@ class _Exchange:
         )
 
     def _framing(self) -> str:
-        if not self.ended:
+        if not self.ended.is_set():
             return "no end of the body"
         for name, value in self.headers:
             if b"\r" in value or b"\n" in value or b"\0" in value:
@@ -112,12 +121,8 @@ def _ask(app: App, loop: Loop, log: Log, request: Request) -> Answer:
     exchange = _Exchange(request.method)
     error: BaseException | None = None
     try:
-
-        async def serve() -> None:
-            await app(scope, exchange.receive, exchange.send)
-
-        if not loop.complete(serve()) and not exchange.status:
-            return NOTHING
+        # The application may wait for threads, as Starlette does to read a file.
+        loop.run_until_complete(app(scope, exchange.receive, exchange.send))
     # A server returns 500 for any uncaught exception; `total` raises it again.
     except Exception as raised:
         error = raised

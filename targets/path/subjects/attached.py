@@ -19,7 +19,6 @@ from fuzzfarm.targets.path.interface import Ask, FileServer
 from fuzzfarm.targets.path.subjects import asgi, tcp, wsgi
 from fuzzfarm.targets.path.subjects.logged_errors import capture
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
-from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
 
@@ -46,7 +45,7 @@ def attach(address: str) -> FileServer:
     if not callable(app):
         raise FarmError(f"{address!r} is a {type(app).__name__}, which cannot be called: {FORM}")
     log = capture()
-    ask = wsgi.asker(app, log) if scheme == "wsgi" else asgi.asker(app, Loop(), log)
+    ask = wsgi.asker(app, log) if scheme == "wsgi" else asgi.asker(app, log)
     return _watched(address, ask, _folder_around(rest))
 
 
@@ -84,10 +83,10 @@ def server_at(address: str) -> FileServer:
 
 
 def _watched(address: str, ask: Ask, project: pathlib.Path | None = None) -> FileServer:
+    mount_prefixes.announce(())
     monitor = ResponseMonitor()
-    monitor.canaries = None
 
     def noted(request: Request) -> Answer:
         return monitor.note(ask(request))
 
-    return FileServer(address, noted, make(), {}, monitor=monitor, project=project)
+    return FileServer(address, noted, make(), monitor=monitor, project=project)

@@ -51,14 +51,12 @@ class _Configured:
         )
         self._is_surveyed = False
         self._monitor = monitor = ResponseMonitor()
-        monitor.canaries = None
         if not self._refuses_links:
             monitor.links_declaration = REFUSE if self._serves_site else f"{REFUSE} {TEST_SITE}"
         self.subject = FileServer(
             settings.name,
             lambda request: monitor.note(self._client.ask(request)),
             self._site,
-            {},
             monitor=monitor,
             watch=self._watch,
             root_name=os.fsencode(self._own_root.name) if self._own_root else b"",

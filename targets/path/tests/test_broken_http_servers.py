@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets import path
 from fuzzfarm.targets.functions import deploy, remote
 from fuzzfarm.targets.path.checks import contain, linear, total, untested_server
 from fuzzfarm.targets.path.subjects import tcp
@@ -118,10 +117,6 @@ def test_a_useless_response_gives_no_verdict(
     for _ in range(30):
         check(b"/../secret.txt", subject)
     assert remarks.untested_counts() == {reason: count}
-
-
-def test_serve_applies_to_the_servers_of_users_too() -> None:
-    assert set(path.TARGET.checks["serve"].subjects) == set(path.TARGET.subjects)
 
 
 @pytest.mark.integration

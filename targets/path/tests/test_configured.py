@@ -14,7 +14,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.path.checks import contain, total, untested_server
+from fuzzfarm.targets.path.checks import contain, serve, total, untested_server
 from fuzzfarm.targets.path.inputs import canaries, grammar, mount_prefixes
 from fuzzfarm.targets.path.subjects import configured_server
 from fuzzfarm.targets.support.errors import FarmError
@@ -86,6 +86,10 @@ def test_a_correct_nginx_passes_and_counts_as_tested(start):
     subject = start(**nginx("/assets/"))
     search(subject, 500)
     total.check(b"/assets/odd/socket", subject)
+    serve.check(
+        b"/assets/hello.txt\nIf-Match: x\nIf-None-Match: x\nIf-Modified-Since: x\nIf-Range: x",
+        subject,
+    )
     assert sum(remarks.untested_counts().values()) < 50
     assert remarks.describe() == f'{UNCHECKED}(links = "refuse")'
 

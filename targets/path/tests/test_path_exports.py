@@ -2,8 +2,8 @@
 
 import pytest
 
+from fuzzfarm.targets.path.reference.resolver import resolve
 from fuzzfarm.targets.path.tests import test_path_findings as samples
-from fuzzfarm.targets.path.tests.test_path_rules import reference_resolver
 from fuzzfarm.targets.tests import exports
 
 pytestmark = pytest.mark.integration
@@ -28,7 +28,7 @@ SAMPLES = [
 
 
 def test_the_injected_bugs(tmp_path):
-    bugs = exports.of_faults("path", reference_resolver, NEEDS)
+    bugs = exports.of_faults("path", resolve, NEEDS)
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 

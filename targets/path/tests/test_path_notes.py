@@ -8,8 +8,9 @@ import pytest
 
 from fuzzfarm.targets.path.checks import contain
 from fuzzfarm.targets.path.checks.response import Answer
-from fuzzfarm.targets.path.subjects.reference import server
-from fuzzfarm.targets.toolkit import faults, notes
+from fuzzfarm.targets.path.inputs.site import MARKERS, make
+from fuzzfarm.targets.path.interface import FileServer
+from fuzzfarm.targets.toolkit import notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -24,8 +25,9 @@ def noted() -> Iterator[list[str]]:
 
 def test_contain_shows_the_request_and_the_response(noted: list[str]) -> None:
     """The request appears as it is on the wire."""
-    with faults.planted("dots-pass"), pytest.raises(Violation) as raised:
-        contain.check(b"/../secret.txt", server())
+    leak = Answer(200, ((b"content-length", b"160"),), MARKERS["secret.txt"] * 40)
+    with pytest.raises(Violation) as raised:
+        contain.check(b"/../secret.txt", FileServer("leaky", lambda _: leak, make()))
     assert noted == [
         r"sent: b'GET /../secret.txt HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'",
         "response: 'status 200; content-length: 160; 160 bytes of body'",

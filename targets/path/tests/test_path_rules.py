@@ -1,20 +1,12 @@
 """Each rule catches a wrong resolver, also where an excuse or an injected bug is near."""
 
-import functools
-import os
-import pathlib
 import posixpath
 
 import pytest
 
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.path.checks import contain, rules, serve
-from fuzzfarm.targets.path.checks.response import Answer
-from fuzzfarm.targets.path.inputs.examples import examples
-from fuzzfarm.targets.path.inputs.request import Request
-from fuzzfarm.targets.path.inputs.site import Site
-from fuzzfarm.targets.path.reference.resolver import Resolver
-from fuzzfarm.targets.path.subjects import reference
+from fuzzfarm.targets.path.checks import rules
+from fuzzfarm.targets.path.reference import resolver
 from fuzzfarm.targets.path.subjects.code_trials import TRIALS
 from fuzzfarm.targets.path.subjects.kit import KIT
 from fuzzfarm.targets.path.tests.test_path_own_code import (
@@ -73,8 +65,8 @@ BROKEN = {
 
 
 def test_each_rule_has_a_wrong_resolver():
-    # Only a server has ranges, so `test_own_ranges.py` breaks that rule.
-    assert list(BROKEN) == [rule for rule in own_code.rules_of("path") if rule != rules.RANGES]
+    # Only a server has ranges and preconditions, so `test_served_files.py` breaks those rules.
+    assert list(BROKEN) == [it for it in own_code.rules_of("path") if it not in rules.OF_OTHERS]
 
 
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)
@@ -102,38 +94,11 @@ def test_an_excuse_hides_no_wrong_answer(code, check, url):
         KIT.run(check, url, own_code.jobs("path", code)[1])
 
 
-def test_the_examples_pass_on_the_reference():
-    for name, check in (("contain", contain), ("serve", serve)):
-        for data in examples(name):
-            check.check(data, reference.server())
-
-
-class _Locator(Resolver):
-    def _file(self, request, root, file):
-        super()._file(request, root, file)
-        return Answer(200, (), file)
-
-
-def reference_resolver(root: pathlib.Path, url):
-    answer = _Locator(reference.config(Site(root.parent))).answer(Request(b"GET", url.encode()))
-    return os.fsdecode(answer.body) if answer.body.startswith(b"/") else None
-
-
-@functools.cache
-def saved():
-    """Return all declarations that a run would try on the reference."""
-    trials = TRIALS.features(own_code.jobs("path", reference_resolver)[1])
-    lines = (trial.declaration.translate(dict.fromkeys(b' []"')) for trial in trials)
-    return "&".join(lines)
-
-
-@pytest.mark.parametrize(
-    "name", ["", *(name for name, fault in TARGET.faults.items() if not fault.outside)]
-)
-def test_an_injected_bug_is_found_in_a_users_resolver(name):
-    declarations = saved()
+@pytest.mark.parametrize("name", ["", *TARGET.faults])
+def test_the_reference_fails_only_with_an_injected_bug(name):
+    declarations = TARGET.subjects["reference"].shipped.partition("?")[2]
     with faults.planted(name):
-        found = own_code.failures("path", reference_resolver, declarations, 50, until="")
+        found = own_code.failures("path", resolver.resolve, declarations, 50, until="")
     assert bool(found) == bool(name), found
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import concurrent.futures
 import http.server
 import sys
 import threading
@@ -11,52 +13,12 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.discovery import requirements
-from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.path.checks import contain, serve, total
-from fuzzfarm.targets.path.inputs.request import Request, parse
+from fuzzfarm.targets.path.checks import contain, total
+from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import ORDINARY, make
-from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.path.subjects.attached import attach
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.oracles import Violation
-
-SUBJECTS = [
-    name
-    for name, subject in TARGET.subjects.items()
-    if not (subject.argument or requirements.check_requirements(subject))
-]
-
-
-@pytest.fixture(name="server", params=SUBJECTS, scope="module")
-def _server(request: pytest.FixtureRequest) -> FileServer:
-    made: FileServer = references.load(TARGET.subjects[request.param].adapter)()
-    return made
-
-
-@pytest.mark.integration
-def test_ordinary_files_are_served_at_every_mount(server: FileServer) -> None:
-    """This includes names with spaces, dots, escapes and non-ASCII characters."""
-    for prefix in server.mounts:
-        for name in (b"hello.txt", b"a..b.txt", b"with%20space.txt", b"%C3%BCn%C3%AF.txt"):
-            answer = server.ask(Request(b"GET", prefix + b"/" + name))
-            assert answer.status == 200, (prefix, name)
-        data = b"GET " + prefix + b"/hello.txt"
-        assert server.ask(parse(data)).body == ORDINARY["hello.txt"]
-        serve.check(data, server)
-        serve.check(b"GET " + prefix + b"/missing", server)
-
-
-@pytest.mark.parametrize("climb", [b"../", b"%2e%2e/", b"..%2f", b"..\\", b"docs/../../"])
-def test_files_next_to_the_root_are_not_served_at_any_mount(
-    server: FileServer, climb: bytes
-) -> None:
-    for prefix in server.mounts:
-        for name in (b"secret.txt", b"secret/secret.txt"):
-            data = prefix + b"/" + climb + name
-            contain.check(data, server)
-            assert server.ask(parse(data)).status != 200
 
 
 def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
@@ -74,6 +36,23 @@ async def slow(scope: Any, receive: Any, send: Any) -> None:
     assert scope["path"] == "/"
     await send({"type": "http.response.start", "status": 200, "headers": []})
     await send({"type": "http.response.body", "body": b"fine"})
+
+
+async def threaded(scope: Any, receive: Any, send: Any) -> None:
+    """Get the body from a thread, and stop if the client has left before it is sent."""
+    await receive()
+    leaving = asyncio.ensure_future(receive())
+    body: concurrent.futures.Future[bytes] = concurrent.futures.Future()
+    threading.Timer(0.01, body.set_result, [b"late"]).start()
+    await asyncio.wrap_future(body)
+    if not leaving.done():
+        await send({"type": "http.response.start", "status": 200, "headers": []})
+        await send({"type": "http.response.body", "body": body.result()})
+    await leaving
+
+
+def test_an_application_may_wait_for_a_thread() -> None:
+    assert attach(f"asgi://{__name__}:threaded").ask(parse(b"/")).body == b"late"
 
 
 def test_an_application_is_attached_by_its_name(monkeypatch: pytest.MonkeyPatch) -> None:

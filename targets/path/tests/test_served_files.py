@@ -1,4 +1,4 @@
-"""A user's application gets the rules for ranges, and a resolver every type of outside file."""
+"""An application gets the rules for served files, and a resolver each type of outside file."""
 
 import pathlib
 import random
@@ -8,9 +8,12 @@ import sys
 import pytest
 
 from fuzzfarm.targets.path.checks import rules, serve
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.grammar import PATHS
+from fuzzfarm.targets.path.inputs.site import ORDINARY, make
 from fuzzfarm.targets.path.inputs.spellings import TYPES
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.path.subjects.attached import attach
 from fuzzfarm.targets.path.subjects.kit import KIT
 from fuzzfarm.targets.tests import own_code
@@ -21,6 +24,8 @@ import itertools
 import re
 
 COUNTER = itertools.count(1000)
+TAG = '"1"'
+DATE = "Mon, 01 Jan 2024 00:00:00 GMT"
 
 
 def app(environ, start_response):
@@ -28,17 +33,24 @@ def app(environ, start_response):
         start_response("404 Not Found", [])
         return []
     body = b"<svg>0123456789</svg>"
-    span = re.fullmatch(r"bytes=([0-9]+)-([0-9]+)", environ.get("HTTP_RANGE", ""))
-    if not span or int(span[1]) > int(span[2]):
-        start_response("200 OK", [])
+    if environ.get("HTTP_IF_NONE_MATCH") == TAG:
+        start_response("304 Not Modified", [])
+        return []
+    if environ.get("HTTP_IF_MATCH", TAG) not in ("*", TAG):
+        start_response("412 Precondition Failed", [])
+        return []
+    span = re.fullmatch(r"bytes=([0-9]+)-([0-9]*)", environ.get("HTTP_RANGE", ""))
+    if not span or environ.get("HTTP_IF_RANGE", TAG) != TAG or int(span[1]) > int(span[2] or 99):
+        start_response("200 OK", [("ETag", TAG), ("Last-Modified", DATE)])
         return [body]
-    first, last = int(span[1]), min(int(span[2]), len(body) - 1)
+    first, last = int(span[1]), min(int(span[2] or 99), len(body) - 1)
     if first > last:
         start_response("416 Range Not Satisfiable", [])
         return []
     start_response("206 Partial Content", [("Content-Range", f"bytes {first}-{last}/{len(body)}")])
     return [body[first : last + 1]]
 """
+CONDITIONAL = b"/\nIf-Match: x\nIf-None-Match: x\nIf-Modified-Since: x\nIf-Range: x"
 
 
 @pytest.fixture
@@ -70,13 +82,43 @@ def test_a_wrong_range_is_found_on_a_file_of_the_project(application, old, new, 
 
 
 @pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ('_MATCH") == TAG', '_MATCH") == 0', "200 instead of 304"),
+        ('_MATCH") == TAG', '_MATCH")', "304 although no ETag matches"),
+        ("== TAG:", '== TAG or "HTTP_IF_MODIFIED_SINCE" in environ:', "304 by If-Modified-Since"),
+        ('("*", TAG)', "(TAG,)", "412 although If-Match holds"),
+        ('"HTTP_IF_RANGE"', '"IF_RANGE"', "although If-Range has a different ETag"),
+    ],
+)
+def test_a_wrong_answer_to_a_precondition_is_found(application, old, new, message):
+    with pytest.raises(Violation, match=message) as raised:
+        serve.check(CONDITIONAL, application(old, new))
+    assert raised.value.rule == rules.PRECONDITIONS.name
+
+
+def test_a_name_that_is_decoded_twice_is_found():
+    def serving(name):
+        return FileServer("one file", lambda _: Answer(200, (), ORDINARY[name]), make())
+
+    serve.check(b"/static/per%2541.txt", serving("per%41.txt"))
+    with pytest.raises(Violation, match="a name is decoded twice"):
+        serve.check(b"/static/per%2541.txt", serving("perA.txt"))
+
+
+@pytest.mark.parametrize(
     "edit",
     [(), ("if not span or", "if True or"), ('</svg>"', '</svg>%d" % next(COUNTER)')],
     ids=["correct", "without ranges", "changing content"],
 )
 def test_a_correct_application_passes(application, edit):
     server = application(*edit)
-    for data in (b"/", b"/assets/logo.svg", b"/x\nRange: bytes=3-99", b"/x\nRange: bytes=5-2"):
+    for data in (
+        CONDITIONAL,
+        b"/assets/logo.svg",
+        b"/x\nRange: bytes=3-99",
+        b"/x\nRange: bytes=5-2",
+    ):
         serve.check(data, server)
     assert server.monitor.files == ([] if "if True or" in edit else [b"/assets/logo.svg"])
 
