@@ -52,9 +52,8 @@ jobs:
       - name: Allow the namespaces that checks of clusters create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: |
-          sudo systemctl mask serf # otherwise its service would listen on all interfaces
           sudo apt-get update -qq
-          sudo apt-get install -qq --no-install-recommends redis-server serf mariadb-server haproxy
+          sudo apt-get install -qq --no-install-recommends redis-server mariadb-server haproxy
       - uses: ./
         with:
           mode: hunt

@@ -18,9 +18,6 @@ FAULTS: Final[Mapping[str, Fault]] = MappingProxyType(
         "hears-old-tales": Fault("a node that missed a deletion reintroduces the entry"),
         "forgets-without-trace": Fault("a node that was away never learns of purged deletions"),
         "tells-all-at-once": Fault("a reply exceeds the datagram size and never arrives"),
-        "trusts-short-lists": Fault(
-            "a digest with too few numbers crashes a node", checks=("bytes",)
-        ),
         # Membership
         "keeps-who-has-left": Fault("members that left gracefully are never forgotten"),
         "learns-the-forgotten": Fault("nodes reintroduce a dead member to one another forever"),

@@ -68,8 +68,7 @@ def decode(key: bytes, data: bytes) -> Datagram | None:
         digest, news, asks = json.loads(content.decode())
         if type(asks) is not int:
             return None
-        checked = () if faults.on("trusts-short-lists") else digest.values()
-        for generation, heartbeat, top, floor in checked:
+        for generation, heartbeat, top, floor in digest.values():
             if not type(generation) is type(heartbeat) is type(top) is type(floor) is int:
                 return None
         return Datagram(digest, tuple(map(delta_of, news)), asks)

@@ -6,8 +6,6 @@ import pytest
 
 from fuzzfarm.targets.gossip import TARGET, reference
 from fuzzfarm.targets.gossip.checks.machine import machine
-from fuzzfarm.targets.gossip.reference import node as reference_node
-from fuzzfarm.targets.gossip.reference import wire
 from fuzzfarm.targets.gossip.tests import samples, wrapped_reference
 from fuzzfarm.targets.gossip.tests.raising_nodes import Dropping, Framed, Paging, Plain, Queued
 from fuzzfarm.targets.gossip.tests.test_gossip_findings import BUGS, found_with
@@ -79,8 +77,6 @@ NEEDS = {
 """The declarations that the story of each injected bug needs."""
 FLOOD = ("rumours-without-end", "max-rate")
 """The story that takes minutes without this declaration, because no other rule ends its flood."""
-BEHIND_THE_MAC = "trusts-short-lists"
-"""The bug that needs a malformed datagram with a valid MAC, which damage cannot make."""
 
 
 def only(declarations, keys):
@@ -160,7 +156,7 @@ def test_a_search_finds_the_huge_length_as_a_lack_of_memory(monkeypatch):
 
 
 def test_every_injected_bug_has_an_exported_test():
-    assert {*NEEDS, BEHIND_THE_MAC} == {*TARGET.faults}
+    assert {*NEEDS} == {*TARGET.faults}
 
 
 def injected_bug(name, subject, run):
@@ -189,31 +185,3 @@ def test_an_injected_bug_needs_each_declaration(name, key):
     if allows(machine(subject), SHOWN[name]):
         with faults.planted(name):
             play(name, subject)
-
-
-def no_mac(_key, _content):
-    return bytes(wire.CODE_BYTES)
-
-
-def damage(subject):
-    cluster = machine(subject)()
-    cluster.begin(count=3, seed=10)
-    cluster.teardown()
-
-
-def test_the_injected_bug_in_the_parser_of_a_node_without_a_mac(tmp_path, monkeypatch):
-    subject = wrapped("survives-damage=true")
-    with faults.planted(BEHIND_THE_MAC):
-        damage(subject)  # the MAC hides the bug
-    without_mac = {
-        f"{wire.__name__}._code": no_mac,
-        f"{reference_node.__name__}._decode": wire.decode,  # the cache would outlive this test
-    }
-    for name, value in without_mac.items():
-        monkeypatch.setattr(name, value)
-    with faults.planted(BEHIND_THE_MAC):
-        damage(wrapped(""))  # nothing is damaged without the declaration
-    bug = injected_bug(BEHIND_THE_MAC, subject, functools.partial(damage, subject))
-    bug = bug._replace(injecting=bug.injecting | without_mac, fixing=without_mac)
-
-    assert exports.wrong_verdicts(tmp_path, [bug]) == []

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.targets.gossip.checks import stress
-from fuzzfarm.targets.gossip.checks.bytes import check
 from fuzzfarm.targets.gossip.checks.machine import machine
 from fuzzfarm.targets.gossip.interface import Implementation
+from fuzzfarm.targets.gossip.reference import wire
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.gossip.reference.store import PREFIX, Store
 from fuzzfarm.targets.gossip.subjects.reference import reference
@@ -75,7 +75,7 @@ def play(fault: str, subject: Implementation | None = None) -> None:
         cluster.teardown()
 
 
-@pytest.mark.parametrize("name", [name for name in FAULTS if not FAULTS[name].checks])
+@pytest.mark.parametrize("name", FAULTS)
 @pytest.mark.integration
 def test_a_schedule_fails_only_with_its_injected_bug(name: str) -> None:
     play(name)
@@ -135,9 +135,7 @@ def test_the_reference_passes() -> None:
     ],
 )
 def test_a_datagram_is_parsed_or_ignored(data: bytes, is_read: bool) -> None:
-    subject = reference()
-    assert (subject.receive(data) is not None) is is_read
-    check(data, subject)
+    assert (wire.decode(b"key", wire.sealed(b"key", data)) is not None) is is_read
 
 
 @pytest.mark.integration

@@ -8,7 +8,7 @@ import re
 import subprocess
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.targets.kv.checks.sending import CommandServer
 from fuzzfarm.targets.kv.checks.wording import at_step, naming_failures, violation
@@ -32,6 +32,9 @@ from fuzzfarm.targets.toolkit.wire.resp_client import (
 )
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
 from fuzzfarm.targets.toolkit.world.process import KILLED, listens
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.kv.subjects.shared_server import Shared
 
 HOST: Final = launcher.HOST
 PLAIN: Final = (
@@ -119,7 +122,7 @@ class Private(NumberedConnections):
 
     @property
     def pid(self) -> int | None:
-        """The server's process ID, or None if it runs in a thread of this process."""
+        """The server's process ID, or None if the farm has not started it."""
         return self.server.pid
 
     def also(self, settings: Settings) -> Private:
@@ -269,15 +272,15 @@ class Pair:
         self,
         subject: CommandServer,
         judge: Private,
-        networked: CommandServer | None,
+        networked: Private | Shared,
         configured: Callable[[Mapping[str, Any]], Private] | None = None,
         name: str = "",
     ) -> None:
         """Pair the servers, and make them the source of this process's command repertoire.
 
-        `networked` is the subject's TCP form, which may be `subject` itself, or None if it has
-        none. `configured` creates a reference server with the given settings. A subject with a
-        `name` is a real server, whose findings are shown as commands.
+        `networked` is the subject's TCP form, which may be `subject` itself. `configured` creates
+        a reference server with the given settings. A subject with a `name` is a real server, whose
+        findings are shown as commands.
         """
         self.name = name
         self.subject = subject

@@ -5,13 +5,9 @@ from __future__ import annotations
 import os
 import random
 import signal
-import subprocess
-import sys
-import threading
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.kv.checks.agreement import agree
 from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
 from fuzzfarm.targets.kv.inputs import supported_commands
@@ -25,7 +21,7 @@ from fuzzfarm.targets.kv.subjects.reference import reference
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes import waits
-from fuzzfarm.targets.toolkit import faults, remarks, resource
+from fuzzfarm.targets.toolkit import faults, remarks
 from fuzzfarm.targets.toolkit.drawing import from_random
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Hung, Talk
@@ -330,59 +326,3 @@ def test_an_unhealthy_attached_server_is_not_a_finding(
     with pytest.raises(FarmError, match=refusal):
         subjects.at_address(address)
     shared.judge.stop()
-
-
-def test_a_defect_in_every_reply_has_one_crash_key(monkeypatch: pytest.MonkeyPatch) -> None:
-    """fakeredis sends bulk strings as simple strings.
-
-    Only short inputs report this, so that it does not mask other bugs.
-    """
-    pytest.importorskip("fakeredis")
-    monkeypatch.setattr(resource, "every", 1)
-    pair = subjects.fakeredis()
-    with pytest.raises(Violation, match="agree: the server sends simple strings instead of bulk"):
-        agree.check(b"XADD x 1-0 a 1\n", pair)
-    agree.check(b"SET s 1\nGET s\nAPPEND s 2\nGET s\n", pair)
-    pair.networked.stop()
-    pair.judge.stop()
-
-
-WITHOUT_HIREDIS = """
-import sys
-sys.modules["hiredis"] = None
-from fuzzfarm.targets.kv.subjects import adapters as subjects
-print(subjects.fakeredis().subject.ask(b"PING"))
-"""
-
-
-@pytest.mark.integration
-@pytest.mark.core
-def test_fakeredis_works_without_hiredis() -> None:
-    """redis-py negotiates the connection differently if hiredis is missing."""
-    pytest.importorskip("fakeredis")
-    command = [sys.executable, "-c", WITHOUT_HIREDIS]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert (done.stdout, done.returncode) == ("b'PONG'\n", 0), done.stderr
-
-
-def test_fakeredis_threads_end_when_their_clients_disconnect() -> None:
-    """In some releases the threads would keep reading forever and starve the others."""
-    pytest.importorskip("fakeredis")
-    pair = subjects.fakeredis()
-    assert pair.networked.ask(b"PING") == b"PONG"
-    before = threading.active_count()
-    for _ in range(5):
-        assert pair.networked.talk(1).ask(b"PING") == b"PONG"
-        pair.networked.hang_up(1)
-    while threading.active_count() > before:
-        pause(0.01)
-    pair.networked.stop()
-
-
-@pytest.mark.integration
-def test_fakeredis_accepts_more_clients_than_fit_into_a_pool() -> None:
-    pytest.importorskip("fakeredis")
-    pair = subjects.fakeredis()
-    for _ in range(150):
-        agree.check(b"SET s 1\nGET s\nINCR s\n", pair)
-    pair.judge.stop()

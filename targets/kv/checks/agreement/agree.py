@@ -86,8 +86,6 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
     sendable_step = [step for step in steps if isinstance(step, SendableStep)]
     short = len(sendable_step) <= ALONE
     waits = _speakers(sendable_step) > 1 and any(one.waits for one in sendable_step)
-    if waits and pair.networked is None:  # in-process clients cannot run while one blocks
-        steps = [step for step in steps if not (isinstance(step, SendableStep) and step.waits)]
     for subject in _subject_servers(pair, data, short=short, waits=waits):
         began_s = time.monotonic()
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
@@ -124,7 +122,7 @@ def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> li
     for inputs with blocking clients and for some short inputs. A replay sends a short input to both
     forms. Once TCP has used its share of the time, an input with blocking clients is sent nowhere.
     """
-    if pair.networked is None or pair.networked is pair.subject:
+    if pair.networked is pair.subject:
         return [pair.subject]
     is_timed = resource.every > 1 and not resource.deterministic
     if is_timed and pair.played_s[True] > NETWORK_SHARE * pair.played_s[False] + 1.0:

@@ -61,8 +61,6 @@ def check(data: bytes, pair: Pair) -> str:
     """Send the bursts that the server supports. Each race is a separate failure."""
     _, scale = scenario.read(data, SCENARIOS)
     server = pair.networked
-    if not isinstance(server, Private | Shared):
-        return "left out: this release has no TCP server"
     wanted = [burst for burst in BURSTS if scenario.is_wanted(burst.name)]
     counts = []
     talks: list[Talk] = []

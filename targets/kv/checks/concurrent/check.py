@@ -50,8 +50,8 @@ def _crowd(server: Private | Shared, address: tuple[str, int]) -> Crowd:
     return found
 
 
-def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
-    """Return a function that runs a plan on empty keys, or None if the subject has no network."""
+def _players(subject: Pair | Own) -> Callable[[Plan], lin.History]:
+    """Return a function that runs a plan on empty keys."""
     if isinstance(subject, Own):
 
         def with_threads(plan: Plan) -> lin.History:
@@ -61,8 +61,6 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
 
         return with_threads
     server = subject.networked
-    if not isinstance(server, Private | Shared):
-        return None
 
     def with_connections(plan: Plan) -> lin.History:
         server.clear()  # this may restart the server on another port
@@ -87,7 +85,7 @@ def check(plan: Plan, subject: Pair | Own) -> None:
 
     A history with too many possible orders is counted as untested.
     """
-    if isinstance(subject, Own) or subject.networked is None:
+    if isinstance(subject, Own):
         try:
             _check(plan, subject)
         except Undecided as nothing:
@@ -106,8 +104,6 @@ def _cover_replies(history: lin.History) -> None:
 
 def _check(plan: Plan, subject: Pair | Own) -> None:
     play = _players(subject)
-    if play is None:
-        return
     steps = [Send(words, client) for client, own in enumerate(plan, 1) for words in own]
     story: list[Exchange | str] = [AT_ONCE]
     story += [Exchange(step.words, Missing.UNREAD, step.speaker) for step in steps]

@@ -44,7 +44,7 @@ def check(data: bytes, pair: Pair | Own) -> str:
     server = pair.networked
     if isinstance(server, Started) and users_server.is_configured(name, server.entry):
         return users_server.run(name, server.entry, scale)
-    if not isinstance(server, Private | Shared) or server.reporter is None:
+    if server.reporter is None:
         return _run(name, pair, scale)
     try:
         # A death explains a lost connection or a wrong reply.
@@ -83,7 +83,7 @@ def _not_here(_store: Own, _scale: float) -> str:
 def _on_any(name: str, pair: Pair, scale: float) -> str:
     server = pair.networked
     play = {"storm": storm, "ends": ends}[name]
-    if isinstance(server, Private | Shared) and (missing := _missing(name, server.dialect)):
+    if missing := _missing(name, server.dialect):
         return f"left out: the server does not support {missing}"
     if isinstance(server, Shared):
         try:
@@ -94,8 +94,6 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
                 raise
         except Undecided as condition:  # a suite that stopped half-way must not pass
             raise FarmError(f"{server.name}: {condition}; fix that and run again") from None
-    if not isinstance(server, Private):
-        return "left out: this release has no TCP server"
     server.clear()
     with watching(server, step=f"stress: {name}"):
         text = f"{play(server, scale)}; {_memory_of(server)}"
@@ -128,9 +126,8 @@ def _limited(pair: Pair) -> Private | None:
 
 
 def _memory_of(server: Private) -> str:
-    """Describe the peak memory of the server's process, if it has its own process."""
+    """Describe the peak memory of the server's process."""
     pid = server.pid
-    if pid is None:
-        return "the server ran inside the worker"
+    assert pid is not None, "the farm has started a private server"
     peak_kib = int(procfs.status_value(pid, "VmHWM") or 0)
     return f"peak memory {peak_kib // 1024} MiB"

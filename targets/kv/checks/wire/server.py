@@ -105,7 +105,7 @@ class Attacked:
     """The server under test. A private server is started on first use and again after a crash."""
 
     def __init__(self, pair: Pair) -> None:
-        """Choose the subject's TCP server. Raise MissingError if it has none."""
+        """Choose the subject's TCP server."""
         server = pair.networked
         self.is_users = isinstance(server, Shared | Started)
         """Whether this is a user's server, whose connections all start with its own login."""
@@ -114,8 +114,6 @@ class Attacked:
                 server = pair.configured({"password": PASSWORD.decode()})
             else:
                 server = server.also(PROTECTED)
-        elif not isinstance(server, Private | Shared):
-            raise MissingError("this release has no TCP server: choose another subject")
         self._server: Private | Shared = server
         self._running: _Connections | None = None
         self._ran = False

@@ -1,1 +1,0 @@
-"""The check `members`: small clusters of real programs must agree on their membership."""
