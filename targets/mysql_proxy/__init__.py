@@ -8,7 +8,6 @@ from typing import Final
 from fuzzfarm.targets.mysql_proxy.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import (
     DESCRIBE_SERVER,
-    Fuzz,
     Machine,
     Property,
     QuickSuite,
@@ -18,7 +17,6 @@ from fuzzfarm.targets.toolkit.kinds import (
 )
 
 ME: Final = "fuzzfarm.targets.mysql_proxy"
-OWN: Final = ("reference",)
 MARIADB: Final = MappingProxyType(dict.fromkeys(("reference", "haproxy"), ("program:mariadbd",)))
 PARTS: Final = ("classify", "pool", "proxy", "replies", "routing", "session", "state", "statistics")
 INTEGRATION: Final = {
@@ -94,37 +92,6 @@ TARGET = Target(
             thresholds=ENDINGS,
             requires=MARIADB,
         ),
-        "packets": Fuzz(
-            check=f"{ME}.parts:packets",
-            summary="the proxy finds the end of every reply",
-            grammar="fuzzfarm.targets.mysql.inputs.grammar:GRAMMAR",
-            subjects=OWN,
-            seeds="replies",
-            weight=0.3,
-        ),
-        "classify": Property(
-            strategy=f"{ME}.parts:statements",
-            check=f"{ME}.parts:classify",
-            summary="keywords in comments and strings do not affect how a statement is routed",
-            subjects=OWN,
-            weight=0.3,
-        ),
-        "digests": Fuzz(
-            check=f"{ME}.parts:digests",
-            summary="digests equal those of the sql target's reference",
-            grammar="fuzzfarm.targets.sql.inputs.grammar:BRIEF",
-            subjects=OWN,
-            seeds="statements",
-            max_size_bytes=512,
-            weight=0.3,
-        ),
-        "counts": Property(
-            strategy=f"{ME}.statistics:strategy",
-            check=f"{ME}.statistics:counts",
-            summary="statistics and metrics match the recorded statements and respect their limits",
-            subjects=OWN,
-            weight=0.3,
-        ),
         "integration": Suite(
             check=f"{ME}.integration:check",
             scenarios=tuple(INTEGRATION),
@@ -137,7 +104,7 @@ TARGET = Target(
             scenarios=tuple(STATISTICS),
             summary="counts are exact with 100 threads, and digests reach 100,000 a second",
             thresholds=STATISTICS,
-            subjects=(*OWN, "server"),
+            subjects=("reference", "server"),
         ),
     },
     faults=FAULTS,

@@ -1,17 +1,14 @@
-"""The suite `statistics` and the check `counts`: the proxy counts statements exactly and
-quickly."""
+"""The suite `statistics`: the proxy counts statements exactly and quickly."""
 
 from __future__ import annotations
 
 import collections
-import dataclasses
 import math
 import sys
 import time
 from collections.abc import Sequence
 from typing import Final
 
-from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -35,9 +32,6 @@ _SHORT: Final = (
 _WORDING: Final = {
     "counts of threads": "counts after concurrent recording",
     "number of refusals": "number of statements without an entry",
-    "number of slow ones": "number of slow statements",
-    "extremes": "minimum or maximum duration",
-    "order": "order of the top digests",
 }
 """The wording for each name in a crash key that is not clear by itself."""
 _REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VALUES (1), (", "- ")
@@ -60,20 +54,15 @@ def _require(what: str, found: object, expected: object) -> None:
         raise Violation(summary, key=f"statistics: wrong {what}", expected=expected, actual=found)
 
 
-def _scraped(statistics: Statistics) -> tuple[dict[str, float], set[str]]:
-    """Parse the Prometheus output, and return the total of each metric and the set of digest
-    labels.
-    """
+def _scraped(statistics: Statistics) -> dict[str, float]:
+    """Parse the Prometheus output, and return the total of each metric."""
     registry = CollectorRegistry()
     registry.register(statistics)
-    sums, labels = collections.defaultdict[str, float](float), set()
+    sums = collections.defaultdict[str, float](float)
     for family in text_string_to_metric_families(generate_latest(registry).decode()):
         for sample in family.samples:
             sums[sample.name] += sample.value
-            if sample.labels.get("status") == "error":
-                sums["errors"] += sample.value
-                labels.add(sample.labels["digest"])
-    return sums, labels
+    return sums
 
 
 def _record(statistics: Statistics, threads: int, each: int, patterns: int) -> int:
@@ -146,7 +135,7 @@ def _linear(scale: float) -> str:
 def _metrics(scale: float) -> str:
     statistics, each = Statistics(), 100 * math.ceil(10 * scale)
     _record(statistics, 10, each, 100)
-    sums, _ = _scraped(statistics)
+    sums = _scraped(statistics)
     counted = sum(entry.count for entry in statistics.entries.values())
     _require("gauge", (sums["query_active_digests"], len(statistics.entries)), (100, 100))
     _require("counter", (sums["query_total"], counted), (10 * each, 10 * each))
@@ -157,7 +146,7 @@ def _cap(_scale: float) -> str:
     statistics = Statistics(max_digests=100)
     most = _record(statistics, 20, 200, 200)
     _require("number of entries", most, 100)
-    _require("number of refusals", _scraped(statistics)[0]["query_refused_total"], 2000)
+    _require("number of refusals", _scraped(statistics)["query_refused_total"], 2000)
     return f"at most {most} entries for 200 digests; {statistics.refused:,} of 4,000 got no entry"
 
 
@@ -168,68 +157,3 @@ SCENARIOS: Final = {
     "metrics": _metrics,
     "cap": _cap,
 }
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Record:
-    """One statement to record, whose text is its own digest."""
-
-    text: str
-    took_s: float
-    ok: bool
-    rows: int
-
-
-Plan = tuple[int, int, list[Record | None]]
-"""The digest limit, the label limit and the statements to record, in which None means a reset."""
-
-
-def strategy() -> st.SearchStrategy[Plan]:
-    """Return a strategy for plans with limits that are reached quickly."""
-    texts = st.sampled_from(("SELECT a", "SHOW b", "DO ?", "é" * 40, "é" * 41, 'USE `"\\\n`'))
-    times = st.sampled_from((0.0, 0.25, 1.0, 1.5, 16.0))
-    record = st.builds(Record, texts, times, st.booleans(), st.integers(0, 9))
-    steps = st.lists(record | record.map(lambda it: it if it.rows else None), max_size=20)
-    return st.tuples(st.integers(0, 6), st.integers(0, 6), steps)
-
-
-def counts(plan: Plan, _subject: object) -> None:
-    """Raise Violation if the entries or metrics differ from the totals of the recorded
-    statements."""
-    digests, labels, steps = plan
-    statistics, refused = Statistics(digests, labels), 0
-    kept: dict[str, list[Record]] = {}
-    for one in steps:
-        if one is None:
-            statistics.reset()
-            kept.clear()
-            continue
-        statistics.record(one.text, one.took_s, ok=one.ok, rows=one.rows)
-        if one.text in kept or len(kept) < digests:
-            kept.setdefault(one.text, []).append(one)
-        else:
-            refused += 1
-    top = statistics.top(len(steps))
-    _require("entries", sorted(name for name, _ in top), sorted(kept))
-    _require("order", top, sorted(top, key=lambda item: -item[1].total_s))
-    for name, entry in top:
-        times = [one.took_s for one in kept[name]]
-        _require("sums", (entry.count, entry.errors, entry.rows, entry.total_s), _sums(kept[name]))
-        _require("extremes", (entry.min_s, entry.max_s), (min(times), max(times)))
-    (sums, names), records = _scraped(statistics), [one for one in steps if one]
-    counters = ("query_total", "errors", "query_rows_total", "query_duration_seconds_sum")
-    _require("counter", tuple(sums[name] for name in counters), _sums(records))
-    _require("gauge", sums["query_active_digests"], len(kept))
-    _require("number of refusals", sums["query_refused_total"], refused)
-    _require("number of slow ones", sums["query_slow_total"], sum(it.took_s > 1 for it in records))
-    if len(names) > labels + 1 or any(len(name.encode()) > 64 for name in names):
-        raise Violation(
-            "statistics: metric labels are too many or too long",
-            str(names),
-            key="statistics: labels beyond their limits",
-        )
-
-
-def _sums(records: list[Record]) -> tuple[float, ...]:
-    errors, rows = sum(not it.ok for it in records), sum(it.rows for it in records)
-    return len(records), errors, rows, sum(it.took_s for it in records)

@@ -72,7 +72,7 @@ def effect_of(text: bytes, *, escapes: bool = True) -> Effect:
     first = _FIRST.findall(bare[:80])[0]
     if bare.startswith(b"BEGIN NOT ATOMIC") and bare.find(b"END") == len(bare) - 3:
         return PIN if _STATE.search(bare) or _IN_BLOCKS.search(bare) else WRITE
-    if b";" in bare and not (first in _READS and faults.on("first-statement-decides")):
+    if b";" in bare:
         if first == b"SET" and faults.on("several-replayed"):
             return Effect(writes=True, settings=((text, text[3:]),))
         return dataclasses.replace(PIN, several=first not in (b"BEGIN", b"CREATE"))

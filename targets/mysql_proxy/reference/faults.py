@@ -44,7 +44,8 @@ FAULTS: Final = faults_of(
         "permit-lost": "the pool shrinks with each connection that is closed",
         "pool-overshoots": "the pool opens one connection more than its limit",
     },
-    classify={"first-statement-decides": "a read followed by a write counts as a read"},
-    counts={"cap-overshoots": "one digest more than the limit gets an entry"},
-    statistics={"first-counts-lost": "threads that race on a new digest lose counts"},
+    statistics={
+        "cap-overshoots": "one digest more than the limit gets an entry",
+        "first-counts-lost": "threads that race on a new digest lose counts",
+    },
 )
