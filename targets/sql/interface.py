@@ -1,15 +1,17 @@
-"""What a SQL subject provides and can declare, and the input format: text and option bytes."""
+"""What a normalizer provides and can declare, and the input format: text and option bytes."""
 
 from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Callable, Mapping
-from typing import Final
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.toolkit.drawing import FromBytes
 from fuzzfarm.targets.toolkit.features import feature
-from fuzzfarm.targets.toolkit.notes import note
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.kit.code import Code
 
 SEPARATOR: Final = b"\0"
 MAX_CHOICES: Final = 16
@@ -138,10 +140,10 @@ class Features:
 
 
 class Choices(FromBytes):
-    """The options of one execution, read from the bytes after an input's text, one byte each.
+    """The bytes after an input's text, which select the part that the check `linear` repeats.
 
     When the bytes run out, every choice is the first alternative. Plain SQL is therefore an input
-    with default options, and removing bytes makes an input simpler.
+    too, and removing bytes makes an input simpler.
     """
 
     __slots__ = ()
@@ -154,87 +156,22 @@ class Choices(FromBytes):
         """Read a Boolean option, which is False by default."""
         return self.integer(0, 1) == 1
 
-    def rest(self) -> bytes:
-        """Return the option bytes that have not been read yet."""
-        return self.data[self.at :]
 
-
-Operation = Callable[[str, Choices], object]
-"""A function that applies one operation of a subject to a text.
-
-It returns normally after a documented error, and any other exception is a crash. It raises
-Violation if the subject breaks a property of this operation. A string result represents the whole
-input, so it must not be empty for a statement.
-"""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Knowing:
-    """An operation with its own oracle, and a test for the texts to which that oracle applies."""
-
-    operation: Operation
-    knows: Callable[[str], bool]
-
-    def __call__(self, text: str, choices: Choices) -> object:
-        """Run the operation."""
-        return self.operation(text, choices)
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Facts:
-    """The properties of a statement that two parsers must agree on. Names are in lower case."""
-
-    kind: str
-    """The statement type, such as `select`, `insert`, `update`, `delete` or `create`."""
-    tables: frozenset[str]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Implementation:
-    """A subject of this target."""
+    """A normalizer, with what a finding needs to write calls to it."""
 
-    name: str
-    operations: Mapping[str, Operation]
-    """The operations by name. An input without option bytes runs the first."""
-    digest: Digest | None = None
-    """Returns the statement without its literals, or None after a documented error."""
-    features: Features = dataclasses.field(
-        default_factory=lambda: Features(any_text=True, growth=1)
-    )
-    timed_as: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    """For each operation that is superlinear by design, the one that `linear` times instead."""
-    facts: Callable[[str], Facts | None] | None = None
-    """Returns a statement's type and tables, or None if the subject does not support it."""
-    modules: tuple[str, ...] = ()
-    """The modules whose code belongs to the subject."""
-    options: Mapping[str, Callable[[Choices], object]] = dataclasses.field(default_factory=dict)
-    """For crash reports: the functions that decode an operation's option bytes, by its name."""
-
-    def note_call(self, name: str, text: str, options: bytes) -> None:
-        """Record an operation with its text and options for the crash report."""
-        note("operation", name)
-        note("sent", text)
-        if name in self.options:
-            note("options", lambda: self.options[name](Choices(options)))
-
-    def chosen(self, text: str, choices: Choices) -> str:
-        """Return the name of the operation that the next option byte selects.
-
-        A small number is an index into `operations`. A larger odd number selects an operation whose
-        oracle applies to the text, if there is one, so that most executions are compared with an
-        expected result.
-        """
-        names = tuple(self.operations)
-        number = choices.integer(0, 255)
-        if number >= len(names) and number % 2:
-            knowing = [
-                name
-                for name, operation in self.operations.items()
-                if isinstance(operation, Knowing) and operation.knows(text)
-            ]
-            if knowing:
-                return knowing[number // 2 % len(knowing)]
-        return names[number % len(names)]
+    digest: Digest
+    """Returns the statement without its literals, or None for a rejection."""
+    features: Features
+    code: Code
+    sample: object
+    """The result for a simple statement."""
+    field: int | None
+    """The position of the digest among the parts of a result that is a record."""
+    may_return_none: bool
+    min_rate: int = 0
+    """The statements per second that the suite `throughput` demands, or 0."""
 
 
 def divide(data: bytes) -> tuple[bytes, bytes]:

@@ -31,7 +31,7 @@ def check(data: bytes, subject: Implementation) -> None:
     copies = line * (REPEATED_CHARACTERS // len(line))
     for how, statement in (("as sent", text), ("repeated", copies)):
         note("sent", statement)
-        digest = subject.digest(statement) if subject.digest else None
+        digest = subject.digest(statement)
         if digest is None:
             continue
         if subject.features.never_grows:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.sql.checks import expectations, portable_statements, rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -21,13 +20,13 @@ def check(data: bytes, subject: Implementation) -> None:
             portable_statements.in_dialect(text, subject.features.dialect)
         )
     note("sent", text)
-    digest = subject.digest(text) if subject.digest else None
-    if subject.digest is None or digest is None:
+    digest = subject.digest(text)
+    if digest is None:
         return
     again = subject.digest(digest)
     with rules.IDEMPOTENT:
         if again != digest and (again is not None or subject.features.any_text):
-            attempts.record(Attempt("digest", text))
+            attempts.record(text)
             raise Violation(
                 "normalizing a digest changes it",
                 key="idempotent: the digest of a digest is another one",

@@ -1,4 +1,4 @@
-"""The `linear` check: the time of an operation grows at most linearly with the text.
+"""The `linear` check: a normalizer's time grows at most linearly with the text.
 
 The input selects the part to repeat: the whole text, a range of characters, some tokens, or a
 bracket with its closing bracket. One execution therefore measures one growth pattern, and the
@@ -14,7 +14,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.scan import (
     COMMENT,
     DOLLAR_TEXT,
@@ -26,11 +25,13 @@ from fuzzfarm.targets.sql.checks.scan import (
     scan,
 )
 from fuzzfarm.targets.sql.interface import Choices, Implementation, read
-from fuzzfarm.targets.toolkit import attempts, growth, large_growth, resource
+from fuzzfarm.targets.toolkit import growth, large_growth, resource
 from fuzzfarm.targets.toolkit.cpu_time import Run
 from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
+_KEY: Final = "linear: digest"
 LIMIT_BYTES: Final = 64 * 1024
 PARTS: Final = (1, 2, 3, 4, 6, 10)
 """The possible numbers of tokens in the repeated part."""
@@ -43,15 +44,15 @@ FILLED: Final = 2
 FILLED_ONE_IN: Final = 8
 """During fuzzing, one in this many texts is filled, as that takes as long as all other work.
 
-A kind of token that is new to an operation is always filled.
+A kind of token that is new is always filled.
 """
 FILLINGS: Final = (b"\n", b"\r\n", b" ", b" \n", b"\\", b"'", b'"', b"*", b"-", b"/", b"a", b"1")
 """The bytes that lexers and filters skip, escape or process piecewise."""
 FILLING_BYTES: Final = 60
 """The number of bytes that are inserted into a token."""
 _slow: Final[set[tuple[str, bytes]]] = set()
-_met: Final[set[tuple[str, str]]] = set()
-"""The (crash key, token kind) pairs that have already been filled."""
+_met: Final[set[str]] = set()
+"""The kinds of tokens that have already been filled."""
 NUMBERED: Final = "№"
 """A placeholder that becomes a new number at each use, as a repeated tag would close itself."""
 _OPENERS: Final = {b"/*": "block comments", b"--": "line comments", b"$": "dollar quotes"}
@@ -66,27 +67,25 @@ def check(data: bytes, subject: Implementation) -> None:
     """
     large = large_growth.requested(data)
     text, choices = read(data if large is None else large.at(0))
-    name = choices.choice(tuple(subject.operations))
-    name = subject.timed_as.get(name, name)
+    choices.take(1)  # stored inputs have an unused byte here
     grown = choices.choice((_whole, _explicit_range, _tokens, _between))(text, choices)
-    run = functools.partial(_run, subject, name, choices.rest())
-    subject.note_call(name, text, choices.rest())
+    run = functools.partial(_run, subject)
+    note("sent", text)
     if resource.deterministic or resource.every >= resource.NEVER:
         run(_encoded(text))
         return
-    oracle = f"linear: {name}"
     with rules.LINEAR:
         if large is not None:
-            large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
+            large_growth.require_linear(_KEY, lambda data: run(_encoded(read(data)[0])), large)
             return
-        growth.require_brief(oracle, run, _encoded(text))
-        _require_brief_within(oracle, run, text)
+        growth.require_brief(_KEY, run, _encoded(text))
+        _require_brief_within(run, text)
         if grown is None:
             run(_encoded(text))
         else:
             # All lexer rules run in one function, so the stack cannot distinguish their bugs.
-            oracle += _opened_by(grown.left)
-            growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
+            key = _KEY + _opened_by(grown.left)
+            growth.require_slope(key, run, grown, limit_bytes=LIMIT_BYTES)
 
 
 def _opened_by(repeated: bytes) -> str:
@@ -97,30 +96,29 @@ def _opened_by(repeated: bytes) -> str:
     return ""
 
 
-def _run(subject: Implementation, name: str, options: bytes, data: bytes) -> object:
+def _run(subject: Implementation, data: bytes) -> object:
     first, *rest = data.decode("utf-8", "replace").split(NUMBERED)
     text = first + "".join(f"{number:x}{part}" for number, part in enumerate(rest))
-    attempts.record(Attempt(name, text, options))
-    return subject.operations[name](text, Choices(options))
+    return subject.digest(text)
 
 
-def _require_brief_within(oracle: str, run: Run, text: str) -> None:
+def _require_brief_within(run: Run, text: str) -> None:
     """Raise Violation if a short text is slow when one of its tokens is filled with repeats.
 
     During fuzzing, a filling that was slow in a kind of token is skipped afterwards. It takes
     seconds each time, and its crash is already recorded.
     """
-    for kind, filling, filled in _filled(oracle, text):
+    for kind, filling, filled in _filled(text):
         if resource.every > 1 and (kind, filling) in _slow:
             continue
         try:
-            growth.require_brief(oracle, run, filled)
+            growth.require_brief(_KEY, run, filled)
         except Violation:
             _slow.add((kind, filling))
             raise
 
 
-def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
+def _filled(text: str) -> Iterator[tuple[str, bytes, bytes]]:
     """Yield a token kind, a filling, and the text with that filling inserted into the token."""
     if len(text) > growth.BRIEF_BYTES - FILLING_BYTES:
         return
@@ -129,9 +127,9 @@ def _filled(oracle: str, text: str) -> Iterator[tuple[str, bytes, bytes]]:
     enclosed = 0
     for piece in scan(text):
         enclosed += piece.kind in ENCLOSED
-        is_new = (oracle, piece.kind) not in _met
+        is_new = piece.kind not in _met
         if piece.kind in ENCLOSED and enclosed <= FILLED and (is_due or is_new):
-            _met.add((oracle, piece.kind))
+            _met.add(piece.kind)
             middle = at + (len(piece.text) + 1) // 2
             head = _encoded(text[:middle])
             tail = _encoded(text[middle:])

@@ -10,8 +10,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if a digest shows a literal, or depends on the wrong things."""
-    if subject.digest is None:
-        return
     try:
         _require(data, subject.digest, subject.features)
     except Violation as violation:

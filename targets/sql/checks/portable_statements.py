@@ -138,6 +138,8 @@ def _may_merge(left: Token, right: Token) -> bool:
         return False
     if "." in (left.text, right.text):
         return TokenKind.WORD not in kinds
+    if left.kind is TokenKind.SIGN and right.kind is TokenKind.COMMENT:
+        return left.text in "-/*"  # no other sign is part of a comment's delimiters
     if TokenKind.COMMENT in kinds:  # a normalizer may drop it without leaving a space
         return True
     if left.kind is right.kind is TokenKind.SIGN:

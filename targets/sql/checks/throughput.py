@@ -15,8 +15,7 @@ from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit.program_code import ProgramCode
-from fuzzfarm.targets.sql.checks.expectations import Attempt
-from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
+from fuzzfarm.targets.sql.interface import Implementation
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import attempts, cpu_time, machine_load, scenario
@@ -80,25 +79,24 @@ class _Timing(NamedTuple):
     ratio: float
 
 
-def check(data: bytes, subject: OwnNormalizer) -> str:
+def check(data: bytes, subject: Implementation) -> str:
     """Run the scenario that `data` names, and return its measurements or raise Violation."""
     name, scale = scenario.read(data, ("rate", "growth"))
     with cpu_time.bare():
         return _rate(subject, scale) if name == "rate" else _growth(subject)
 
 
-def _is_program(subject: OwnNormalizer) -> bool:
+def _is_program(subject: Implementation) -> bool:
     return isinstance(subject.code, ProgramCode)
 
 
-def _most_pipe_s(subject: OwnNormalizer) -> float:
+def _most_pipe_s(subject: Implementation) -> float:
     code = subject.code
     is_native = isinstance(code, ProgramCode) and code.program.greeting.language in ("rust", "c")
     return MOST_NATIVE_PIPE_S if is_native else MOST_PIPE_S
 
 
-def _accepts(subject: OwnNormalizer, text: str) -> bool:
-    assert subject.digest is not None, "the user's code is a normalizer"
+def _accepts(subject: Implementation, text: str) -> bool:
     return subject.digest(text) is not None
 
 
@@ -106,7 +104,7 @@ def _children_s() -> float:
     return sum(map(host.running_s, host.descendants(os.getpid())))
 
 
-def _seconds(subject: OwnNormalizer, texts: Sequence[str]) -> float:
+def _seconds(subject: Implementation, texts: Sequence[str]) -> float:
     """Return the average time of a call. Helper threads must not make it exceed the real time."""
     is_plain = not (_is_program(subject) or subject.code.is_asynchronous)
     call: Callable[[str], object] = functools.partial(_accepts, subject)
@@ -126,10 +124,10 @@ def _seconds(subject: OwnNormalizer, texts: Sequence[str]) -> float:
     return min(used_s, real_s) / len(texts) if used_s > 0 else real_s / len(texts)
 
 
-def _rate(subject: OwnNormalizer, scale: float) -> str:
+def _rate(subject: Implementation, scale: float) -> str:
     forms = [form for form in _USUAL if _accepts(subject, form.format(0))]
     if not forms:
-        raise FarmError(f"{subject.name} rejects all usual statements, so it has no rate")
+        raise FarmError(f"{subject.code.name} rejects all usual statements, so it has no rate")
     times_s, pipe_times_s = [], []
     end_s = time.monotonic() + MOST_S
     for start in range(1, math.ceil(STATEMENTS * scale) + 1, BATCH):
@@ -161,7 +159,7 @@ def _rate(subject: OwnNormalizer, scale: float) -> str:
     return text
 
 
-def _growth(subject: OwnNormalizer) -> str:
+def _growth(subject: Implementation) -> str:
     ratios = []
     for name, growth in _LONG.items():
         with scenario.separately(), LONG_STATEMENTS:
@@ -174,7 +172,7 @@ def _growth(subject: OwnNormalizer) -> str:
     return f"a byte takes at most {max(ratios):.1f} times as long in {FACTOR} times the text"
 
 
-def _timing_of_longest(subject: OwnNormalizer, growth: Growth) -> _Timing | None:
+def _timing_of_longest(subject: Implementation, growth: Growth) -> _Timing | None:
     """Time ever longer statements, and return the last timing, or None if all are rejected."""
     timing = None
     for size in SIZES_BYTES:
@@ -195,13 +193,13 @@ def _timing_of_longest(subject: OwnNormalizer, growth: Growth) -> _Timing | None
     return timing
 
 
-def _too_steep(subject: OwnNormalizer, name: str, growth: Growth, timing: _Timing) -> Violation:
+def _too_steep(subject: Implementation, name: str, growth: Growth, timing: _Timing) -> Violation:
     detail = (
         f"{len(timing.text):,} bytes take {timing.seconds * 1000:.0f} ms, which is "
         f"{timing.ratio:.0f} times as long for each byte as with 1/{FACTOR} of them; "
         f"{growth.describe()}"
     )
     owed = None if _is_program(subject) else Scales(growth)  # a test cannot time a program
-    attempts.record(Attempt("digest", timing.text) if owed else None)
+    attempts.record(timing.text if owed else None)
     summary = f"time grows faster than a statement with {name}"
     return Violation(summary, detail, check="throughput", owed=owed)

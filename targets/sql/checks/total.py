@@ -1,6 +1,6 @@
-"""The `total` check: every text gets a result or the documented error.
+"""The `total` check: every text gets a digest or a rejection.
 
-The result for a statement must not be empty.
+The digest for a statement must not be empty.
 """
 
 from __future__ import annotations
@@ -10,19 +10,17 @@ import zlib
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import expectations, rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.scan import is_blank
-from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
+from fuzzfarm.targets.sql.interface import Implementation, divide
 from fuzzfarm.targets.support.effort import Account
-from fuzzfarm.targets.toolkit import attempts, contracts, growth, resource
+from fuzzfarm.targets.toolkit import contracts, growth, resource
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 DEAR_BYTES: Final = 600
 """Texts longer than this count as expensive, as do repetitive texts."""
-DEAR_SHARE: Final = 0.4
-"""The share of the time that expensive texts may take while `resource.every` is above 1."""
-DEAR_SHARE_OF_DIGESTS: Final = 0.15
-"""The share of long texts for a normalizer, whose bugs nearly all show on short statements."""
+DEAR_SHARE: Final = 0.15
+"""The share of a search's time for expensive texts. Nearly all bugs show on short statements."""
 DEAR_ONE_IN: Final = 20
 """In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
 FREE_S: Final = 2.0
@@ -36,27 +34,27 @@ _expensive = Account("expensive texts", FREE_S)
 """Nested brackets take cubic time, so one such text costs as much as a hundred plain statements."""
 
 
-def _allows(text: bytes, share: float) -> bool:
+def _allows(text: bytes) -> bool:
     """Return whether this expensive text may run. In a replay it always may."""
     if contracts.learned().accepted:  # it may be the valid input that only the base accepts
         return True
     if resource.deterministic and resource.every > 1:
         return zlib.crc32(text) % DEAR_ONE_IN == 0
-    return resource.every <= 1 or _expensive.left_s(share) >= 0
+    return resource.every <= 1 or _expensive.left_s(DEAR_SHARE) >= 0
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Run the operation that the input selects. Its exceptions propagate.
+    """Normalize the text. An exception that is no rejection propagates.
 
     A short text that takes long is also a crash. That exposes exponential time and endless loops
     without waiting for the timeout that a long text needs.
     """
     body, _ = divide(data)
     if not is_dear(body):
-        _run(data, body, subject)
-    elif _allows(body, DEAR_SHARE_OF_DIGESTS if subject.digest else DEAR_SHARE):
+        _run(body, subject)
+    elif _allows(body):
         with _expensive.measuring(0.02):
-            _run(data, body, subject)
+            _run(body, subject)
 
 
 def is_dear(body: bytes) -> bool:
@@ -64,25 +62,22 @@ def is_dear(body: bytes) -> bool:
     return len(body) > DEAR_BYTES or _SAME.search(body) is not None
 
 
-def _run(data: bytes, body: bytes, subject: Implementation) -> None:
-    text, choices = read(data)
-    name = subject.chosen(text, choices)
-    operation = subject.operations[name]
-    options = choices.rest()
-    subject.note_call(name, text, options)
-    attempts.record(Attempt(name, text, options))
-    result: object = None
+def _run(body: bytes, subject: Implementation) -> None:
+    text = body.decode("utf-8", "replace")
+    note("sent", text)
+    digest = None
 
     def run(_: bytes) -> None:
-        nonlocal result
-        result = operation(text, Choices(options))
+        nonlocal digest
+        digest = subject.digest(text)
 
     with rules.ANSWERS:
         if len(body) <= growth.BRIEF_BYTES:
-            growth.require_brief(f"total: {name}", run, body)
+            growth.require_brief("total: digest", run, body)
         else:
             run(body)
-        _require_answer(name, text, result, any_text=subject.features.any_text)
+        if digest is not None:
+            _require_answer(text, digest, any_text=subject.features.any_text)
 
 
 def _needs_digest(text: str, *, any_text: bool) -> bool:
@@ -92,24 +87,22 @@ def _needs_digest(text: str, *, any_text: bool) -> bool:
     return _STATEMENT.match(text) is not None
 
 
-def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> None:
-    if not isinstance(result, str):
-        return
-    if not result.strip() and _needs_digest(text, any_text=any_text):
+def _require_answer(text: str, digest: str, *, any_text: bool) -> None:
+    if not digest.strip() and _needs_digest(text, any_text=any_text):
         raise Violation(
-            f"{name} returns an empty result for a statement",
+            "the digest of a statement is empty",
             repr(text[:80]),
-            key=f"total: {name} leaves nothing of a statement",
+            key="total: digest leaves nothing of a statement",
             check="total",
             owed=expectations.NOT_EMPTY,
         )
     try:
-        result.encode("utf-8")
+        digest.encode("utf-8")
     except UnicodeEncodeError as error:
         raise Violation(
-            f"the result of {name} cannot be encoded as UTF-8",
+            "the digest cannot be encoded as UTF-8",
             str(error),
-            key=f"total: {name} gives no valid UTF-8",
+            key="total: digest gives no valid UTF-8",
             check="total",
             owed=expectations.UTF_8,
         ) from None

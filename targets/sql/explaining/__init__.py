@@ -1,1 +1,1 @@
-"""Explains the failures of `sql` as calls to the user's normalizer or to a shipped package."""
+"""Explains the failures of `sql` as calls to the normalizer."""

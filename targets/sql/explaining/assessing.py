@@ -5,16 +5,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import package_rules, portable_statements, rules, splitting
+from fuzzfarm.targets.sql.checks import portable_statements, rules
 from fuzzfarm.targets.sql.checks.expectations import (
-    Answer,
-    Boundaries,
-    Command,
-    Demand,
     Digests,
-    Grouped,
-    Named,
-    SourceOfText,
 )
 from fuzzfarm.targets.sql.checks.lexing import Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
@@ -23,12 +16,11 @@ from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.inputs.pairs import Claim
 from fuzzfarm.targets.sql.inputs.promised_pairs import MALFORMED
 from fuzzfarm.targets.sql.interface import Implementation, read
-from fuzzfarm.targets.sql.subjects import sqlglot_jsonpath
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.explanations import Assessment, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.growth import Scales
 from fuzzfarm.targets.toolkit.owed import Quick
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import Severity
 
 _DEPENDS_ON_LITERAL: Final = dataclasses.replace(
     rules.HIDES_LITERALS, severity=Severity.WRONG_ANSWER
@@ -43,38 +35,18 @@ _FAMILIES: Final = {
     (Claim.DIFFERENT, TokenKind.SIGN.value): rules.KEEPS_NAMES,
 }
 """The broad rule under which narrower ones are reported, if the normalizer has declared it."""
-_OF_FACTS: Final[dict[object, Rule]] = {
-    **dict.fromkeys((Demand.SAME_CODE, Demand.SAME_COMMENTS), package_rules.FORMATS),
-    **dict.fromkeys((Demand.WHOLE_IN_TOKENS, Demand.WHOLE_IN_PARTS), package_rules.KEEPS_TEXT),
-    **dict.fromkeys((Demand.WHOLE_IN_STATEMENTS, Demand.WHOLE_IN_LEAVES), package_rules.KEEPS_TEXT),
-    **dict.fromkeys((Demand.PARENTS, Demand.ANCESTORS, Demand.PARENTHESES), package_rules.GROUPS),
-    **dict.fromkeys((Demand.SOME_TYPE, Grouped, Answer, Named), package_rules.GROUPS),
-    **dict.fromkeys((SourceOfText, Command), package_rules.SAME_FOR_SOURCES),
-    Demand.SAME_IN_SOURCE: package_rules.WRITES_SOURCE,
-    Boundaries: package_rules.SPLITS,
-}
-_WITH_GRAMMARS: Final = ("sqlglot-parse", "sqlglot-jsonpath", "sqlglot-optimize", "sql-metadata")
-"""The subjects whose answers are judged only for texts of a grammar, or that a database runs."""
 
 
 def assess(failed: FailedCase) -> Assessment:
     """Classify the statement that the subject has received."""
     subject: Implementation = failed.subject
-    facts = failed.facts
     if isinstance(failed.owed, Digests):
         return _of_digests(failed.owed, subject, is_generated=pairs.decode(failed.data) is not None)
     if isinstance(failed.owed, Scales):
         return Assessment(InputClass.EXTREME)
     if isinstance(failed.owed, Quick):
         return Assessment(_class_of_input(failed), _IN_TIME)
-    if isinstance(facts, Command) and facts.destroys:
-        return Assessment(_class_of_input(failed), package_rules.KEEPS_FILES)
-    rule = _OF_FACTS.get(facts if isinstance(facts, Demand) else type(facts))
-    if failed.violation is not None and failed.owed is None and subject.name in _WITH_GRAMMARS:
-        if subject.name == "sqlglot-jsonpath":  # its accidents are violations too
-            return Assessment(_class_of_input(failed), package_rules.KEEPS_MEANING)
-        return Assessment(InputClass.VALID, package_rules.KEEPS_MEANING)
-    return Assessment(_class_of_input(failed), rule)
+    return Assessment(_class_of_input(failed))
 
 
 def _of_digests(facts: Digests, subject: Implementation, *, is_generated: bool) -> Assessment:
@@ -109,15 +81,6 @@ def _class_of_input(failed: FailedCase) -> InputClass:
         return InputClass.EXTREME
     text, _ = read(failed.data)
     features = subject.features
-    if subject.name == "sqlglot-jsonpath":
-        if sqlglot_jsonpath.is_plain(text):
-            return InputClass.VALID
-        return InputClass.MALFORMED
-    if subject.digest is None:
-        is_routine = isinstance(failed.facts, Boundaries) and splitting.statements(text)
-        if is_routine and "begin" in splitting.meaning(text):
-            return InputClass.VALID  # SQLite, which judges the others, has no stored routines
-        return validity.class_of(text, Lexer(has_quoted_names=True))
     if failed.check in ("literals", "idempotent") and not features.any_text:
         text = portable_statements.written(portable_statements.tokens(text, features.dialect))
     return validity.class_of(text, Lexer.of(features))

@@ -1,4 +1,4 @@
-"""Selects the writer of a failure's calls by its subject."""
+"""The explainer of `sql`, and the call for a sample that a normalizer fails on."""
 
 from __future__ import annotations
 
@@ -7,27 +7,13 @@ from typing import Final
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.code import Code
-from fuzzfarm.targets.sql.explaining import normalizer, other_packages
+from fuzzfarm.targets.sql.explaining import normalizer
 from fuzzfarm.targets.sql.explaining.assessing import assess
 from fuzzfarm.targets.sql.interface import Trait
-from fuzzfarm.targets.sql.subjects.code import SAMPLES, STRING_SHAPE, OwnNormalizer
+from fuzzfarm.targets.sql.subjects.code import SAMPLES, STRING_SHAPE
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
-from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation
 from fuzzfarm.targets.toolkit.owed import Holds
-
-
-def explain(failed: FailedCase) -> Explanation | None:
-    """Return the calls that have failed, or None for a reference normalizer."""
-    subject = failed.subject
-    if isinstance(subject, OwnNormalizer):
-        return normalizer.explain(failed, subject)
-    if subject.name == "sqlparse":
-        from fuzzfarm.targets.sql.explaining import sqlparse_calls  # it imports sqlparse
-
-        return sqlparse_calls.explain(failed, subject)
-    if subject.name in other_packages.FUNCTIONS:
-        return other_packages.explain(failed, subject)
-    return None
 
 
 def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
@@ -44,4 +30,4 @@ def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
     return Explanation(function=writer.spelling.function, expected="a digest", script=script)
 
 
-EXPLAINER: Final = Explainer(assess, explain, explain_sample)
+EXPLAINER: Final = Explainer(assess, normalizer.explain, explain_sample)

@@ -1,4 +1,4 @@
-"""Writes the failures of the user's normalizer as calls."""
+"""Writes the failures of a normalizer as calls."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.sql.checks import needs, one_value
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.claims import MARKER
-from fuzzfarm.targets.sql.checks.expectations import STRING, Attempt, Digests, Shorter
+from fuzzfarm.targets.sql.checks.expectations import STRING, Digests, Shorter
 from fuzzfarm.targets.sql.checks.lexing import GAPS, LITERALS, Lexer
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
 from fuzzfarm.targets.sql.explaining import costs, leaks
@@ -23,8 +23,7 @@ from fuzzfarm.targets.sql.explaining.simpler_statements import simpler_pairs
 from fuzzfarm.targets.sql.inputs import pairs
 from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH, TABLE
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
-from fuzzfarm.targets.sql.interface import IMPLIED_BY
-from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
+from fuzzfarm.targets.sql.interface import IMPLIED_BY, Implementation
 from fuzzfarm.targets.toolkit import same_failure
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.growth import Scales
@@ -48,10 +47,10 @@ _FRAMES: Final = ("SELECT {}", _QUERY, "SELECT {}, {}", _QUERY + " AND c = {}")
 _MOST_MOVED: Final = 3
 
 
-def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
+def explain(failed: FailedCase) -> Explanation:
     """Return the calls that show a failure."""
+    subject: Implementation = failed.subject
     owed = failed.owed
-    attempt = failed.attempt
     pair = owed.pair if isinstance(owed, Digests) else pairs.decode(failed.data)
     lexer = Lexer.of(subject.features, pair.promise if pair else "")
     writer = _Writer(subject, CallWriter(subject.code, failed.calls), lexer)
@@ -59,9 +58,9 @@ def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
         return writer.for_pair(owed)
     if isinstance(owed, Shorter):
         return writer.for_length(owed)
-    if not isinstance(attempt, Attempt):
+    text = failed.attempt
+    if not isinstance(text, str):
         return Explanation(function=writer.function)
-    text = attempt.text
     match owed:
         case Scales(growth):
             script = costs.growing(writer.setting, writer.call, growth, len(text))
@@ -88,7 +87,7 @@ def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
 class _Writer:
     """The writer of calls to one normalizer."""
 
-    def __init__(self, subject: OwnNormalizer, calls: CallWriter, lexer: Lexer) -> None:
+    def __init__(self, subject: Implementation, calls: CallWriter, lexer: Lexer) -> None:
         self._subject = subject
         self._lexer = lexer
         self._accessor = _accessor(subject.sample, subject.field)
@@ -129,13 +128,9 @@ class _Writer:
 
     def _digest(self, text: str) -> str | None:
         try:
-            return self._run(text)
+            return self._subject.digest(text)
         except Exception:  # a smaller statement has met another bug
             return None
-
-    def _run(self, text: str) -> str | None:
-        assert self._subject.digest is not None, "the user's code is a normalizer"
-        return self._subject.digest(text)
 
     def for_pair(self, digests: Digests) -> Explanation:
         """Explain digests that reveal a literal, or that relate in the wrong way."""
@@ -326,7 +321,8 @@ class _Writer:
         """Return a smaller statement that gives the same error."""
 
         def fails(statement: str) -> bool:
-            return same_failure.is_same(same_failure.error_of(self._run, statement), error)
+            found = same_failure.error_of(self._subject.digest, statement)
+            return same_failure.is_same(found, error)
 
         if same_failure.is_cheap(error):
             (text,) = shrunk((text,), self._lexer, fails)

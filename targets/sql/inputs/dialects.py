@@ -16,7 +16,6 @@ STANDARD: Final = ("standard",)
 KEYS: Final = (*STANDARD, "constraints")
 FILES: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     {
-        "": STANDARD,
         "postgres": (*KEYS, "postgres"),
         "mysql": (*KEYS, "mysql"),
         "oracle": (*KEYS, "oracle"),
@@ -26,52 +25,17 @@ FILES: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "duckdb": (*KEYS, "duckdb"),
         "sqlite": (*STANDARD, "sqlite"),
         "spark": (*STANDARD, "spark"),
-        "databricks": (*STANDARD, "spark"),
         "trino": (*STANDARD, "trino"),
         "clickhouse": (*STANDARD, "clickhouse"),
         "redshift": (*STANDARD, "redshift"),
         "teradata": (*STANDARD, "teradata"),
-        "hive": STANDARD,
-        "presto": (*STANDARD, "presto"),
-        "doris": (*STANDARD, "mysql_like"),
-        "starrocks": (*STANDARD, "mysql_like"),
-        "singlestore": (*STANDARD, "mysql_like"),
-        "drill": STANDARD,
-        "druid": STANDARD,
-        "materialize": STANDARD,
-        "risingwave": STANDARD,
-        "dremio": STANDARD,
-        "exasol": STANDARD,
-        "fabric": STANDARD,
-        "spark2": STANDARD,
     }
 )
 """The grammar files of each dialect. Each file extends the files before it."""
 
-DIALECTS: Final = tuple(FILES)
-"""sqlglot's names of the dialects. Inputs select one by index, so only append to this list."""
-
-BACKSLASHES: Final = frozenset(
-    (
-        "mysql",
-        "bigquery",
-        "snowflake",
-        "spark",
-        "databricks",
-        "clickhouse",
-        "hive",
-        "spark2",
-        "doris",
-        "starrocks",
-        "singlestore",
-    )
-)
-"""The dialects in which a backslash is an escape character in strings.
-
-Drill is not among them. It uses Calcite's parser, in which a backslash is an ordinary character and
-a quote is doubled. sqlglot got this wrong up to release 30.9.
-"""
-BACKTICKS: Final = (BACKSLASHES | {"drill"}) - {"snowflake", "clickhouse"}
+BACKSLASHES: Final = frozenset(("mysql", "bigquery", "snowflake", "spark", "clickhouse"))
+"""The dialects in which a backslash is an escape character in strings."""
+BACKTICKS: Final = frozenset(("mysql", "bigquery", "spark"))
 """The dialects that quote names with backticks. The others use double quotes."""
 PLACEHOLDERS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
     {
@@ -82,7 +46,6 @@ PLACEHOLDERS: Final[Mapping[str, tuple[str, ...]]] = MappingProxyType(
         "bigquery": ("@k1", "?"),
         "duckdb": ("?", "$1"),
         "sqlite": ("?", ":k1", "@k1", "$k1"),
-        "databricks": (":k1", "?"),
         "spark": (":k1", "?"),
         "clickhouse": ("{k1: UInt8}", "{k1: String}"),
         "redshift": ("$1",),
@@ -124,7 +87,7 @@ def _lexis(name: str) -> Mapping[str, Lexical]:
     quoted: tuple[str, ...] = ('"k 1"', '"select"', '"K1"', '"k""1"', '"k.1"')
     if name in BACKTICKS:
         quoted = ("`k 1`", "`select`", "`K1`", "`k.1`", "`k-1`")
-    elif name in ("tsql", "fabric"):
+    elif name == "tsql":
         quoted = ("[k 1]", "[select]", "[k]]1]", '"k 1"')
     strings: tuple[str, ...]
     if name in BACKSLASHES:

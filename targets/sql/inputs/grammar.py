@@ -1,6 +1,6 @@
 """Generates and mutates inputs: SQL of any dialect, invalid SQL and repetitive text.
 
-`build` generates an input with its option bytes, `mutate` changes an input token by token, and
+`build` generates an input, `mutate` changes an input token by token, and
 `tokens` splits an input for the minimizer.
 """
 
@@ -20,7 +20,6 @@ from fuzzfarm.targets.sql.inputs.statements import routine, script
 from fuzzfarm.targets.sql.interface import MAX_CHOICES, SEPARATOR, divide, write
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
-from fuzzfarm.targets.toolkit.generation import swarm
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_TOKENS: Final = 400
@@ -32,8 +31,8 @@ LONG_BYTES: Final = 1500
 DEEP: Final = (130, 200)
 """The range of nesting depths to generate.
 
-These depths exceed the lowered recursion limit (see `room`), but are still affordable for code that
-takes cubic time.
+A recursive parser needs several frames for each level, so these depths exceed Python's recursion
+limit. They are still affordable for code that takes cubic time.
 """
 _WILD: Final = re.compile(r"[:%?]|\b(?:DECLARE|DELIMITER|GO|END)\Z|--\Z|\*/\Z|-- a\Z")
 _VENDORS: Final = ("postgres", "mysql", "tsql", "sqlite")
@@ -101,20 +100,18 @@ def _is_tame(text: str) -> bool:
 def build(draw: Draw) -> bytes:
     """Generate a script, a fragment, random tokens, or a repeated or nested construct."""
     if draw.chance(0.2):
-        number = groupings.OPERATION if draw.chance(0.7) else draw.integer(0, 255)
-        return write(groupings.write(draw), bytes((number,)) + draw.binary(0, 8))
+        return write(groupings.write(draw))
     is_tame = draw.chance(0.4)
     if is_tame and draw.chance(0.25):
         rules = dialects.grammar(draw.choice(_VENDORS))
         text = rules.write_rare(draw, budget=draw.choice((4, 8, 16)))
-        return write(text, draw.choice((b"\0", _operation(draw))) + _options(draw))
-    if is_tame:
+    elif is_tame:
         text = draw.choice((script, script, routine, _spiced))(_Tame(draw))
     else:
         text = draw.choice(
             (script, _soup, _repeated, _nested, _nested, query, _spiced, _run, _run)
         )(draw)
-    return write(text, _operation(draw) + _options(draw) if draw.chance(0.85) else b"")
+    return write(text)
 
 
 def build_brief(draw: Draw) -> bytes:
@@ -129,8 +126,8 @@ def build_brief(draw: Draw) -> bytes:
         head, tail = _frame(draw)
         left, right = draw.choice((_few, _few, _bracket))(draw)
     middle = draw.choice(("", "", "a", "1", "'", '"', " "))
-    numbers = (EXPLICIT_RANGE, len(head), len(left) - 1, len(middle), len(right))
-    choices = _operation(draw) + bytes(min(offset, 255) for offset in numbers) + draw.binary(0, 8)
+    numbers = (0, EXPLICIT_RANGE, len(head), len(left) - 1, len(middle), len(right))
+    choices = bytes(min(number, 255) for number in numbers)
     return write(head + left + middle + right + tail, choices)
 
 
@@ -138,6 +135,9 @@ def mutate_brief(data: bytes, max_size: int, random: randomness.Random) -> bytes
     """Mutate like `mutate`, but keep inputs short, because `linear` repeats parts of them."""
     if len(data) > BRIEF_BYTES or random.random() < 0.5:
         return build_brief(drawing.from_random(random))[:max_size]
+    if random.random() < 0.25:
+        body, choices = divide(data)
+        return _joined(body, _other_choices(choices, drawing.from_random(random)), max_size)
     return mutate(data, max_size, random)
 
 
@@ -147,12 +147,6 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     if not data or draw.chance(0.25):
         return build(draw)[:max_size]
     body, choices = divide(data)
-    if draw.chance(0.1):  # the same text with other options of the first operation
-        return _joined(body, b"\0" + _options(draw), max_size)
-    if draw.chance(0.25):
-        choices = _other_choices(choices, draw)
-        if draw.chance(0.5):
-            return _joined(body, choices, max_size)
     if len(body) > LONG_BYTES and draw.chance(0.5):
         body = body[: draw.integer(0, LONG_BYTES)]
     tokens = [piece.text for piece in scan(body.decode("utf-8", "replace"))]
@@ -216,21 +210,6 @@ def _spiced(draw: Draw) -> str:
     for _ in range(draw.integer(1, 4)):
         parts.insert(draw.integer(0, len(parts)), f" {_token(draw)} ")
     return "".join(parts)
-
-
-def _operation(draw: Draw) -> bytes:
-    """Generate the byte that selects an operation. The first operation does most and is favored."""
-    return b"\0" if draw.chance(0.25) else draw.binary(1, 1)
-
-
-def _options(draw: Draw) -> bytes:
-    """Generate option bytes, which mostly turn on few options and give them their first values.
-
-    With half of all options on, one of them would be invalid or override another most of the time.
-    """
-    if draw.chance(0.3):
-        return draw.binary(0, 8)
-    return swarm.flags(draw, 16) + bytes(draw.integer(0, 2) for _ in range(4))
 
 
 def _times(draw: Draw) -> int:

@@ -1,4 +1,4 @@
-"""Generates statements whose token groups are unambiguous, for `sqlparse_groups`."""
+"""Generates short statements with lists, aliases, calls and other common groups of tokens."""
 
 from __future__ import annotations
 
@@ -8,11 +8,9 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.sql.inputs.grammar_files import read
-from fuzzfarm.targets.sql.inputs.productions import Lexical, Match, Node, Productions
+from fuzzfarm.targets.sql.inputs.productions import Lexical, Node, Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
 
-OPERATION: Final = 5
-"""The index of sqlparse's `groups` operation."""
 BLANKS: Final = (" ", "\n", "  ", "\t", "\n    ")
 
 
@@ -28,12 +26,6 @@ def alternatives(grammar: Productions) -> tuple[Node, ...]:
     return tuple(dict.fromkeys(found))
 
 
-@functools.lru_cache(maxsize=8)
-def match(text: str) -> Match | None:
-    """Return the derivation of `text`, or None if it is not one of these statements."""
-    return grammar().match(text)
-
-
 def _words(*samples: str) -> Lexical:
     return Lexical(re.compile(rf"(?:{'|'.join(samples)})(?!\w)"), samples)
 
@@ -47,7 +39,7 @@ _LEXIS: Final = {
 
 @functools.cache
 def grammar() -> Productions:
-    """Return the grammar of statements whose groups are unambiguous."""
+    """Return the grammar of these statements."""
     file = importlib.resources.files("fuzzfarm.targets.sql.inputs") / "grammars" / "groups.grammar"
     return read((file.read_text(encoding="utf-8"),), _LEXIS)
 
@@ -58,7 +50,7 @@ def _alternatives() -> tuple[Node, ...]:
 
 
 def write(draw: Draw) -> str:
-    """Generate a statement, favoring all alternatives equally. It is short, as grouping is slow."""
+    """Generate a short statement, favoring all alternatives equally."""
     through = draw.choice(_alternatives()) if draw.chance(0.7) else None
     text = grammar().write(draw, budget=draw.choice((2, 2, 4, 8)), through=through)
     return text if draw.chance(0.8) else text.replace(" ", draw.choice(BLANKS))

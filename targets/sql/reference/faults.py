@@ -12,11 +12,6 @@ FAULTS: Final = {
     "open-comment-leaks": Fault("an unclosed comment leaks its last character", ("literals",)),
     "list-marker-grows": Fault("a folded list gets an ellipsis that lengthens it", ("bounds",)),
     "tight-list-stays": Fault("a list without spaces is not folded", ("literals",)),
-    "label-cuts-letters": Fault(
-        "a label is cut inside a multi-byte character",
-        ("total",),
-        outside="a label is a second operation, and your code provides only the digest",
-    ),
     "quoted-names-vanish": Fault("quoted names are dropped from the digest", ("total",)),
     "nesting-recurses": Fault("parentheses are matched recursively", ("total", "linear")),
     "escape-ends-text": Fault("an escaped quote ends a string", ("literals",)),

@@ -8,6 +8,7 @@ the text.
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable, Iterator
 from typing import Any, Final
@@ -16,10 +17,6 @@ from sqlparse import tokens
 from sqlparse.lexer import Lexer
 
 from fuzzfarm.targets.toolkit import faults
-
-LABEL_BYTES: Final = 64
-"""The maximum size of a metric label. A longer digest is truncated and gets an ellipsis."""
-_ELLIPSIS: Final = "..."
 
 _IN_QUOTES: Final = r"(?:[^{0}\\]++|{0}{0}|\\[\s\S]?)*+{0}?"
 _TEXT: Final = "'" + _IN_QUOTES.format("'")
@@ -66,6 +63,17 @@ _CONSTANTS: Final = frozenset({_LITERAL, "null", "true", "false", "default"})
 _BEFORE_CONSTANT: Final = frozenset({"+", "-", _BLANK})
 
 
+def digest(text: str) -> str:
+    """Return `text` without its literals. The result is never longer and is its own digest."""
+    return _normalizer(faults.name()).digest(text)
+
+
+@functools.cache
+def _normalizer(_fault: str) -> Normalizer:
+    """Return the normalizer, which reads the injected bug when it is made."""
+    return Normalizer()
+
+
 class Normalizer:
     """Computes the digest of any text."""
 
@@ -84,7 +92,6 @@ class Normalizer:
         self._wants_blanks = faults.on("tight-list-stays")
         self._rereads = faults.on("lists-reread")
         self._recurses = faults.on("nesting-recurses")
-        self._cuts_letters = faults.on("label-cuts-letters")
 
     def digest(self, text: str) -> str:
         """Return `text` without its literals. The result is never longer and is its own digest."""
@@ -92,15 +99,6 @@ class Normalizer:
         if self._recurses:
             _close(symbols, 0)
         return "".join(self._folded(symbols))
-
-    def label(self, text: str) -> str:
-        """Return the digest, truncated at a character boundary to `LABEL_BYTES` bytes of UTF-8."""
-        digest = self.digest(text)
-        data = digest.encode("utf-8")
-        if len(data) <= LABEL_BYTES:
-            return digest
-        kept = data[: LABEL_BYTES - len(_ELLIPSIS)]
-        return kept.decode("utf-8", "strict" if self._cuts_letters else "ignore") + _ELLIPSIS
 
     def _symbols(self, text: str) -> list[str]:
         """Return the tokens as they appear in a digest, without leading or trailing spaces."""

@@ -1,1 +1,1 @@
-"""The adapters of the implementations under test, and the checks that suit only one."""
+"""Connects a normalizer to the checks."""

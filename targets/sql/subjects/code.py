@@ -1,4 +1,4 @@
-"""The adapter of the user's own normalizer, which is selected as `sql@MODULE:NAME`."""
+"""The adapter of a normalizer, such as the user's, which is selected as `sql@MODULE:NAME`."""
 
 from __future__ import annotations
 
@@ -7,10 +7,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.sql.checks import expectations, rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.interface import Features, Implementation, Trait
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -23,27 +21,13 @@ STRING_SHAPE: Final = f"{_CALL} -> str"
 SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
 
 
-@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
-class OwnNormalizer(Implementation):
-    """The user's normalizer, with what a finding needs to write calls to it."""
-
-    code: Code
-    sample: object
-    """The result for a simple statement."""
-    field: int | None
-    """The position of the digest among the parts of a result that is a record."""
-    may_return_none: bool
-    min_rate: int = 0
-    """The statements per second that the suite `throughput` demands, or 0."""
-
-
-def adapt(settings: Mapping[str, Any]) -> OwnNormalizer:
-    """Return the user's normalizer as a subject."""
+def adapt(settings: Mapping[str, Any]) -> Implementation:
+    """Return the normalizer as a subject."""
     return dataclasses.replace(_sampled(settings), min_rate=settings.get("min_rate", 0))
 
 
 @adapter("sql")
-def _sampled(sampler: Sampler) -> OwnNormalizer:
+def _sampled(sampler: Sampler) -> Implementation:
     code = sampler.code
     results = [sampler.sample(text, shape=_CALL) for text in SAMPLES]
     field = sampler.choose(_shapes(results), code.missing_method())
@@ -53,7 +37,7 @@ def _sampled(sampler: Sampler) -> OwnNormalizer:
     may_return_none = re.search("None|Optional", code.hints.get("return", "")) is not None
 
     def digest(text: str) -> str | None:
-        attempts.record(Attempt("digest", text))
+        attempts.record(text)
         try:
             result = code(text)
         except RejectionError as rejection:
@@ -78,12 +62,9 @@ def _sampled(sampler: Sampler) -> OwnNormalizer:
                 owed=expectations.STRING,
             )
 
-    return OwnNormalizer(
-        name=str(code.name),
-        operations={"digest": lambda text, _choices: digest(text)},
+    return Implementation(
         digest=digest,
         features=code.features(Features),
-        modules=code.modules,
         code=code,
         sample=results[0],
         field=field,

@@ -75,7 +75,6 @@ def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator
 
 
 def _send(subject: Implementation, data: bytes) -> None:
-    assert subject.digest is not None, "the user's code is a normalizer"
     subject.digest(data.decode())
 
 

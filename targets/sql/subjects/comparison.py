@@ -55,7 +55,6 @@ def _of_stored(_subject: Implementation, data: bytes) -> bytes | None:
 
 
 def _send(subject: Implementation, data: bytes) -> None:
-    assert subject.digest is not None, "the user's code is a normalizer"
     subject.digest(data[1:].decode())
 
 

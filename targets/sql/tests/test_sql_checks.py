@@ -15,8 +15,7 @@ from fuzzfarm.targets.sql import interface as implementation
 from fuzzfarm.targets.sql.checks import bounds, idempotent, linear, literals, total
 from fuzzfarm.targets.sql.inputs import grammar
 from fuzzfarm.targets.sql.interface import Implementation, write
-from fuzzfarm.targets.sql.subjects import reference as subjects
-from fuzzfarm.targets.sql.subjects.sqlparse import sqlparse
+from fuzzfarm.targets.sql.tests.subjects import shipped
 from fuzzfarm.targets.toolkit import cpu_time, faults, growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -32,7 +31,6 @@ SEEDS = [
     path.read_bytes()
     for path in sorted((pathlib.Path(__file__).parents[3] / "corpus/sql/seeds").iterdir())
 ]
-LABEL = b"\x01"
 WHOLE = b"\0\0"
 
 QUADRATIC = {"lists-reread": "IN ", "open-comment-rescans": "/* "}
@@ -50,23 +48,20 @@ CAUGHT: dict[str, tuple[Check, bytes, str]] = {
 @pytest.mark.parametrize("name", sorted(CAUGHT))
 def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     check, data, words = CAUGHT[name]
-    with faults.planted(name):
-        faulty = subjects.reference()
-    with pytest.raises(Violation) as caught:
-        check(data, faulty)
+    with faults.planted(name), pytest.raises(Violation) as caught:
+        check(data, shipped())
     assert words in caught.value.oracle
-    check(data, subjects.reference())
+    check(data, shipped())
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", sorted(QUADRATIC))
 def test_an_injected_bug_makes_a_long_text_slow(name):
     """The real factor is several times the required one, so noise decides nothing."""
+    subject, text = shipped(), QUADRATIC[name] * (linear.LIMIT_BYTES // 3)
+    usual_s = cpu_time.timed(subject.digest, text, cap_s=60)
     with faults.planted(name):
-        faulty = subjects.reference()
-    correct, text = subjects.reference(), QUADRATIC[name] * (linear.LIMIT_BYTES // 3)
-    usual_s = cpu_time.timed(correct.digest, text, cap_s=60)
-    assert cpu_time.exceeds(faulty.digest, text, 4 * usual_s + growth.SURE_S)
+        assert cpu_time.exceeds(subject.digest, text, 4 * usual_s + growth.SURE_S)
 
 
 @pytest.mark.parametrize(
@@ -75,35 +70,23 @@ def test_an_injected_bug_makes_a_long_text_slow(name):
 def test_quadratic_time_is_reported(text, key, monkeypatch):
     monkeypatch.setattr(growth, "timed", lambda _run, data: 1e-6 * data.count(text) ** 2)
     with pytest.raises(Violation, match=f"{key}time grows faster"):
-        linear.check(text + b"\0" + WHOLE, subjects.reference())
+        linear.check(text + b"\0" + WHOLE, shipped())
 
 
-@pytest.mark.parametrize(
-    ("name", "data", "error"),
-    [
-        ("label-cuts-letters", "é".encode() * 70, UnicodeDecodeError),
-        ("nesting-recurses", b"(" * 2000, RecursionError),
-    ],
-)
-def test_an_injected_bug_that_raises_is_detected_by_total(
-    name: str, data: bytes, error: type[Exception]
-) -> None:
-    """The exception propagates from the check."""
-    with faults.planted(name):
-        faulty = subjects.reference()
-    with pytest.raises(error):
-        total.check(write(data.decode(), LABEL), faulty)
-    total.check(write(data.decode(), LABEL), subjects.reference())
+def test_injected_recursion_propagates_from_total():
+    total.check(b"(" * 2000, shipped())
+    with faults.planted("nesting-recurses"), pytest.raises(RecursionError):
+        total.check(b"(" * 2000, shipped())
 
 
 def test_every_injected_bug_has_a_test_input() -> None:
-    assert set(TARGET.faults) == {*CAUGHT, *QUADRATIC, "label-cuts-letters", "nesting-recurses"}
+    assert set(TARGET.faults) == {*CAUGHT, *QUADRATIC, "nesting-recurses"}
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("check", sorted(FAST))
 def test_the_reference_passes_on_seeds_and_mutations(check: str) -> None:
-    reference = subjects.reference()
+    reference = shipped()
     draw = random.Random(1)
     for data in SEEDS:
         FAST[check](data, reference)
@@ -114,7 +97,7 @@ def test_the_reference_passes_on_seeds_and_mutations(check: str) -> None:
 @pytest.mark.parametrize("data", [b"IN (1, 2) ", b"/* ", b"'", b"(", b"VALUES (1), ", b"$a$"])
 def test_the_reference_is_linear_where_lists_and_quotes_repeat(data: bytes) -> None:
     """These inputs make other normalizers take quadratic time."""
-    linear.check(data + b"\0" + WHOLE, subjects.reference())
+    linear.check(data + b"\0" + WHOLE, shipped())
 
 
 def test_the_input_selects_the_part_that_grows() -> None:
@@ -143,11 +126,11 @@ def test_exhausted_choices_select_the_first_option() -> None:
 @pytest.mark.integration
 def test_a_slow_short_input_is_a_crash_of_total() -> None:
     """An exponential regular expression is detected long before the timeout."""
-    slow = Implementation(
-        name="slow", operations={"match": lambda text, _: re.match(r"'(\\\\|[^'])*'", text)}
+    slow = dataclasses.replace(
+        shipped(), digest=lambda text: "?" if re.match(r"'(\\\\|[^'])*'", text) else None
     )
     total.check(write("'" + "\\" * 60 + "'"), slow)
-    with pytest.raises(Violation, match="total: match: a short input takes long"):
+    with pytest.raises(Violation, match="total: digest: a short input takes long"):
         total.check(write("'" + "\\" * 60), slow)
 
 
@@ -157,7 +140,7 @@ def test_expensive_inputs_get_a_limited_share_of_the_time(monkeypatch: pytest.Mo
     assert total.is_dear(b"f(" * 20)
     assert total.is_dear(b"a " * 400)
     calls: list[str] = []
-    subject = Implementation(name="any", operations={"call": lambda text, _: calls.append(text)})
+    subject = dataclasses.replace(shipped(), digest=calls.append)
     monkeypatch.setattr(total._expensive, "spent_s", 1e9)
     monkeypatch.setattr(resource, "every", 64)
     total.check(b"(" * 20, subject)
@@ -173,19 +156,6 @@ def test_nothing_is_timed_if_measurement_is_disabled(monkeypatch: pytest.MonkeyP
     """The input runs once, unchanged."""
     monkeypatch.setattr(resource, "every", resource.NEVER)
     seen: list[str] = []
-
-    def digest(text: str, _choices: object) -> None:
-        seen.append(text)
-
-    subject = dataclasses.replace(subjects.reference(), operations={"digest": digest})
+    subject = dataclasses.replace(shipped(), digest=seen.append)
     linear.check(b"SELECT 1\0" + WHOLE, subject)
     assert seen == ["SELECT 1"]
-
-
-def test_fuzzfarms_own_walk_operation_is_never_timed() -> None:
-    seen = set()
-    operations = {name: lambda *_, name=name: seen.add(name) for name in ("walk", "parse")}
-    subject = dataclasses.replace(sqlparse(), operations=operations)
-    for choice in (b"\0", b"\1"):
-        linear.check(b"SELECT 1\0" + choice, subject)
-    assert seen == {"parse"}

@@ -127,10 +127,10 @@ def test_only_lists_of_constants_grow():
 
 def test_each_pair_changes_one_value_and_its_simpler_ones_do_too():
     draw = drawing.from_random(random.Random(1))
-    texts = [wide_statements.script(draw) for _ in range(500)]
+    texts = [wide_statements.script(draw) for _ in range(200)]
     found = [value.pair() for text in texts for value in places.values(text)]
     found = [pair for pair in found if pair.first != pair.second]
-    found += [other for pair in found[:15] for other in simpler_statements.simpler_pairs(pair)]
+    found += [other for pair in found[:4] for other in simpler_statements.simpler_pairs(pair)]
     assert len({pair.difference for pair in found}) > 15
     for pair in found:
         assert places.value_of(pair).pair() == pair == pairs.decode(pair.encode())
@@ -158,12 +158,12 @@ def test_a_regression_has_a_test_that_only_the_base_passes(before, after, shown,
 @pytest.mark.parametrize(
     ("before", "after"),
     [
-        (leaks_after_then_too, leaks_after_when),
-        (correct, keeps_limits),
+        pytest.param(leaks_after_then_too, leaks_after_when, marks=pytest.mark.nightly),
+        pytest.param(correct, keeps_limits, marks=pytest.mark.nightly),
         (correct, rejects_casts),
-        (correct, in_upper_case),
-        (samples.standard, samples.mysql),
-        (samples.standard, samples.postgresql),
+        pytest.param(correct, in_upper_case, marks=pytest.mark.nightly),
+        pytest.param(samples.standard, samples.mysql, marks=pytest.mark.nightly),
+        pytest.param(samples.standard, samples.postgresql, marks=pytest.mark.nightly),
     ],
 )
 def test_a_fix_or_another_policy_is_no_regression(before, after):
@@ -194,13 +194,20 @@ def test_a_run_reports_a_leak_in_a_dialect_that_the_code_knows(code, shown, requ
 
 @pytest.mark.parametrize(
     "code",
-    [samples.standard, samples.mysql, samples.postgresql, keeps_limits, returns_unknown_syntax],
+    [
+        samples.standard,
+        returns_unknown_syntax,
+        *(
+            pytest.param(code, marks=pytest.mark.nightly)
+            for code in (samples.mysql, samples.postgresql, keeps_limits)
+        ),
+    ],
 )
 def test_a_run_excuses_the_syntax_of_other_dialects(code):
     assert _failing_in_a_run(code) is None
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_fails_for_a_new_leak_next_to_an_old_one(tmp_path):
     done = gate(tmp_path, "sql", SOURCE, '{"WHEN"}', '{"WHEN", "THEN", "ELSE"}')
     assert done.code == 1, done

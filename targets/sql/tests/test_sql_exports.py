@@ -40,6 +40,7 @@ SAMPLES = [
 ]
 
 
+@pytest.mark.nightly
 def test_the_injected_bugs(tmp_path):
     bugs = exports.of_faults("sql", reference, NEEDS)
     for name, case in GROWN.items():
@@ -51,6 +52,9 @@ def test_the_injected_bugs(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
-def test_the_bugs_of_the_samples(tmp_path):
-    listed = [(name, "correct", declarations) for name, declarations in SAMPLES]
+@pytest.mark.parametrize(
+    "some", [SAMPLES[:2], pytest.param(SAMPLES[2:], marks=pytest.mark.nightly)]
+)
+def test_the_bugs_of_the_samples(tmp_path, some):
+    listed = [(name, "correct", declarations) for name, declarations in some]
     assert exports.wrong_verdicts(tmp_path, exports.of_functions("sql", samples, listed)) == []

@@ -103,18 +103,22 @@ def forgets_to_return(sql):
     ("code", "declarations"),
     [
         (standard, ""),
-        (mysql, ""),
-        (postgresql, ""),
-        (keeps_layout, ""),
+        pytest.param(mysql, "", marks=pytest.mark.nightly),
+        pytest.param(postgresql, "", marks=pytest.mark.nightly),
+        pytest.param(keeps_layout, "", marks=pytest.mark.nightly),
         (hashed, ""),
-        (numbered, ""),
+        pytest.param(numbered, "", marks=pytest.mark.nightly),
         (with_values, ""),
         (as_record, "idempotent"),
         (standard, "ignores=comments,whitespace&keeps-names&idempotent"),
         (mysql, "dialect=mysql&ignores=comments,whitespace&keeps-names"),
         (postgresql, "dialect=postgresql&ignores=comments,whitespace&keeps-names"),
-        (grows, "growth=9"),
-        (proxy_normalizer.digest, "ignores=comments,whitespace,list-length&keeps-names&idempotent"),
+        pytest.param(grows, "growth=9", marks=pytest.mark.nightly),
+        pytest.param(
+            proxy_normalizer.digest,
+            "ignores=comments,whitespace,list-length&keeps-names&idempotent",
+            marks=pytest.mark.nightly,
+        ),
     ],
 )
 def test_a_correct_normalizer_passes(code, declarations):

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.sql.inputs.dialects import DIALECTS, grammar
+from fuzzfarm.targets.sql.inputs.dialects import FILES, grammar
 from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.toolkit import drawing
 
@@ -28,7 +28,7 @@ name =
 """
 
 
-@pytest.mark.parametrize("name", DIALECTS)
+@pytest.mark.parametrize("name", FILES)
 def test_a_dialect_matches_the_statements_that_it_generates(name: str) -> None:
     """Long statements are exempt, and one mismatch is tolerated."""
     rules = grammar(name)
@@ -124,6 +124,13 @@ def test_sql_that_a_vendor_rejects_is_not_in_its_dialect(
     rules = grammar(dialect)
     assert rules.match(refused) is None
     assert rules.match(taken) is not None
+
+
+def test_two_deeply_nested_optional_parts_are_generated_together():
+    text = "statement =\n    GO [[A [[B [[C [[D [[E [[LEFT]] [[RIGHT]]]]]]]]]]]]\n"
+    rules, draw = read((text,), {}), drawing.from_random(random.Random(1))
+    assert not any("LEFT RIGHT" in rules.write(draw) for _ in range(100))
+    assert sum("LEFT RIGHT" in rules.write_rare(draw, 20) for _ in range(100)) >= 5
 
 
 def test_a_requested_alternative_is_generated() -> None:

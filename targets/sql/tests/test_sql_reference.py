@@ -10,7 +10,7 @@ from sqlparse import tokens
 from fuzzfarm.targets.sql.checks import scan
 from fuzzfarm.targets.sql.inputs import phrases
 from fuzzfarm.targets.sql.reference import proxy_normalizer
-from fuzzfarm.targets.sql.reference.normalizer import LABEL_BYTES, Normalizer
+from fuzzfarm.targets.sql.reference.normalizer import Normalizer
 from fuzzfarm.targets.toolkit.cpu_time import hottest
 
 DIGESTS = {
@@ -37,6 +37,11 @@ DIGESTS = {
     "": "",
     "-- nothing": "",
 }
+PIECES = (
+    "in", "IN (", "values(", "Values ", "(", ")", ",", ", ", "),(", " ", " ", "\n", "1", "1", ".",
+    "e", "x", "-", "+", "'", "'a'", '"', "`", "\\", "/*", "*/", "--", "$", "$a$", "?", "null", "é",
+    "٣", "İn", "_", "/", "=", "\xa0",
+)  # fmt: skip
 
 
 @pytest.mark.parametrize("text", sorted(DIGESTS))
@@ -68,12 +73,12 @@ def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
         ]
 
 
-@pytest.mark.parametrize("text", ["a" * 61 + "é" * 10, "a" * 60 + "日本", "a" * 64, "a" * 65])
-def test_labels_are_truncated_between_characters(text: str) -> None:
-    """A label is valid UTF-8 of at most 64 bytes, and is not truncated if it fits."""
-    label = Normalizer().label(text)
-    assert len(label.encode("utf-8")) <= LABEL_BYTES
-    assert label == text if len(text.encode()) <= LABEL_BYTES else label.endswith("...")
+@pytest.mark.integration
+def test_both_normalizers_give_the_same_digests():
+    rng, normalizer = random.Random(1), Normalizer()
+    for _ in range(3000):
+        text = "".join(rng.choices(rng.sample(PIECES, 8), k=rng.randrange(12)))
+        assert proxy_normalizer.digest(text) == normalizer.digest(text), text
 
 
 @pytest.mark.integration

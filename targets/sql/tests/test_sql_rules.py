@@ -15,7 +15,7 @@ from fuzzfarm.targets.sql.inputs.promised_pairs import PAIRS
 from fuzzfarm.targets.sql.interface import IMPLIED_BY, WORDS
 from fuzzfarm.targets.sql.reference.normalizer import Normalizer
 from fuzzfarm.targets.sql.reference.proxy_normalizer import digest as correct
-from fuzzfarm.targets.sql.subjects import reference as subjects
+from fuzzfarm.targets.sql.tests.subjects import shipped
 from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import drawing, faults
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -142,7 +142,7 @@ def test_a_wrong_normalizer_breaks_each_rule(name):
         (minimal, "keeps=tokens&keeps-names"),
         (returns_unbalanced_text, ""),
         (folds_two_or_more, "folds=lists"),
-        (reference, OF_REFERENCE),
+        pytest.param(reference, OF_REFERENCE, marks=pytest.mark.nightly),
     ],
 )
 def test_a_correct_normalizer_passes(code, declarations):
@@ -198,6 +198,22 @@ def test_a_violation_needs_only_the_declaration_that_it_breaks(declarations, nee
     assert {violation.needs for violation in violations(minimal, declarations)} == {(needed,)}
 
 
+def reads_long_operators(sql):
+    """Take a run of signs for one operator, even if a comment begins within it."""
+    return without_comments(re.sub(r"(?<=[+=<>])/\*", "/ *", sql))
+
+
+def without_comments(sql):
+    return " ".join(re.sub(r"(?s)/\*.*?\*/|--[^\n]*", " ", minimal(sql)).split())
+
+
+def test_a_comment_may_follow_an_operator_directly():
+    data = b"SELECT a +/* c */ 2, b -/* c */ 1"
+    literals.check(data, own_code.jobs("sql", without_comments, "ignores=comments,whitespace")[1])
+    with pytest.raises(Violation, match="depends on a comment"):
+        literals.check(data, own_code.jobs("sql", reads_long_operators, "ignores=comments")[1])
+
+
 def unchanged(sql):
     return sql
 
@@ -210,20 +226,16 @@ def test_a_stored_plain_statement_still_fails(code, summary):
         literals.check(b"select x from y where z=1", own_code.jobs("sql", code)[1])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "name", [name for name, fault in TARGET.faults.items() if "linear" not in fault.checks]
 )
 def test_an_injected_bug_is_found_in_the_users_code(name):
     with faults.planted(name):
-        is_found = any(own_code.errors("sql", reference, OF_REFERENCE))
-    assert is_found != bool(TARGET.faults[name].outside)
+        assert any(own_code.errors("sql", reference, OF_REFERENCE))
 
 
-def test_injected_recursion_is_found_in_the_users_code():
-    with faults.planted("nesting-recurses"):
-        assert own_code.finds("sql", reference, OF_REFERENCE, "RecursionError")
-
-
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", SLOW_FAULTS)
 def test_a_slow_injected_bug_is_found_in_the_users_code(name):
     check, data = load(TARGET.checks["linear"].check), SLOW_FAULTS[name] + b"\0\0\0"
@@ -234,9 +246,11 @@ def test_a_slow_injected_bug_is_found_in_the_users_code(name):
     assert raised.value.rule == rules.LINEAR.name
 
 
-@pytest.mark.parametrize("adapter", [subjects.reference, subjects.proxy])
-def test_our_normalizers_pass_the_examples_and_their_mutations(adapter):
-    subject, rng = adapter(), random.Random(1)
+@pytest.mark.parametrize(
+    "normalizer", ["reference", pytest.param("proxy", marks=pytest.mark.nightly)]
+)
+def test_our_normalizers_pass_the_examples_and_their_mutations(normalizer):
+    subject, rng = shipped(normalizer), random.Random(1)
     for name in ("total", "literals", "idempotent"):
         check = load(TARGET.checks[name].check)
         for data in examples(name):

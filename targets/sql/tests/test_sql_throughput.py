@@ -60,7 +60,14 @@ def broken(sql):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("code", [linear, cached, asynchronous, picky])
+@pytest.mark.parametrize(
+    "code",
+    [
+        linear,
+        asynchronous,
+        *(pytest.param(code, marks=pytest.mark.nightly) for code in (cached, picky)),
+    ],
+)
 def test_a_correct_normalizer_passes(code):
     _, subject = jobs("sql", code, "min-rate=500")
     assert "statements per CPU second, over 1,000" in throughput.check(b"rate 0.01", subject)
