@@ -1,24 +1,25 @@
-"""What a MySQL subject provides and can declare, and the outcome of one connection."""
+"""What a MySQL subject provides and can declare."""
 
 from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.mysql.checks.client_session import Connect
-from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers
 from fuzzfarm.targets.mysql.inputs import kinds
-from fuzzfarm.targets.mysql.inputs.dialog import Dialog
 from fuzzfarm.targets.mysql.inputs.framing import Numbering
-from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
+from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import feature
+from fuzzfarm.targets.toolkit.kinds import Described
 from fuzzfarm.targets.toolkit.results import Reading
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.mysql.subjects.shapes import Shape
+    from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
+CLIENT: Final = "client"
+"""The shape of a function that talks to a server. It is declared, because it decides the checks."""
 _EXAMPLE: Final = "fuzzfarm.targets.mysql.inputs.catalog:example"
 
 
@@ -94,7 +95,7 @@ class Features:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Parts:
-    """The parsers of a server or a proxy. A subject may have any of them."""
+    """A subject. The user's code is one of these parts, and the reference has several."""
 
     read_packets: Callable[[Iterable[bytes]], Reading] | None = None
     """Reads a stream that arrives in these chunks. Each value has a payload somewhere in it."""
@@ -106,76 +107,17 @@ class Parts:
     """Returns anything that distinguishes a read from a write, or None to reject the statement."""
     read_label: object = None
     """The label of a read."""
+    converse: Callable[[MemorySocket, str], object] | None = None
+    """Logs in with a password and sends queries. It raises RejectionError to end the connection."""
     features: Features = dataclasses.field(default_factory=Features)
     numberings: tuple[Numbering, ...] = (Numbering.EXCHANGE,)
     """The numberings that the reader must accept."""
     shape: Shape | None = None
-    """The way in which the user's code is called, if that is the subject."""
+    """The way in which the code is called, or None for the reference."""
 
 
-@dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
-class ConnectionOutcome:
-    """The outcome of one connection, as plain values that can be compared."""
-
-    events: tuple[object, ...] = ()
-    """The results in order. For a client, each is an `answers.Answer`."""
-    error: str | None = None
-    """The class name of the documented error that ended the connection, or None."""
-    sent: bytes = b""
-    """All bytes that the subject sent to its peer."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Implementation:
-    """The adapter of one implementation under test."""
-
-    name: str
-    converse: Callable[[Dialog, Sequence[int]], ConnectionOutcome] = lambda _dialog, _sizes: (
-        ConnectionOutcome()
-    )
-    """A function that plays a dialog on a new connection and lets undocumented errors propagate.
-
-    The peer delivers its bytes in chunks, cycling through the given sizes, or all at once if there
-    are none. It closes the connection when it has nothing left to send.
-    """
-    read: Callable[[bytes], Dialog] = Dialog.read
-    """The function that decodes an input for this subject."""
-    expect: Callable[[Dialog], ExpectedAnswers | None] | None = None
-    """A function that returns a dialog's expected answers, or None if they are unspecified."""
-    reserves_bytes: int = 0
-    """The memory that the subject allocates for a packet before it arrives (a known deviation)."""
-    fragile: bool = False
-    """Whether malformed packets can kill the subject's process (a known deviation).
-
-    `packets` then skips three in four malformed inputs to leave time for the others.
-    """
-    converts: frozenset[str] = frozenset()
-    """The unqualified names of the subject's functions that convert the values of a row."""
-    modules: tuple[str, ...] = ()
-    """The modules whose executed lines count as the subject's work."""
-    guide: Implementation | None = None
-    """A Python implementation that parses the same bytes, because compiled code gives no
-    coverage."""
-    classify: Callable[[bytes], str] | None = None
-    """A function that classifies a statement as `read`, `write`, `begin` or `end`."""
-    expected_class: Callable[[bytes], str | None] | None = None
-    """A function that returns what `classify` must return, or None if that is open."""
-    parts: Parts | None = None
-    takes_commands: bool = False
-    """Whether the inputs of `classify` are streams of commands, and not bare statements."""
-    is_client: bool = True
-    """Whether it has `converse`."""
-    require_own: Callable[[bytes], None] | None = None
-    """A part of the check `packets` that suits only this subject."""
-    sends_only_named_files: bool = False
-    """Whether the client promises to send only the files that the application's statement names.
-
-    Once local files are allowed, other clients send any file that the server requests, as
-    libmysqlclient does. The MySQL 8.0 Reference Manual warns of that in section 8.1.6.
-    """
-    connect: Connect | None = None
-    """A function that connects to an in-memory server, or None if the subject is not a client."""
-    gtids: Gtids | None = None
-    """The subject's functions for GTID sets, or None if it has none."""
-    percent: str = "%"
-    """The text that the subject sends for `%%` in a query with parameters."""
+def unfit_checks(described: Described) -> dict[str, str]:
+    """Return the checks that are for the other kind of code, with the reason."""
+    if Contract.of(described.settings).shape == CLIENT:
+        return dict.fromkeys(("packets", "classify"), "a client has only the check hostile")
+    return {"hostile": f'only a client has this check: declare shape = "{CLIENT}"'}

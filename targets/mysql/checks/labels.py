@@ -43,8 +43,6 @@ class Wanted(enum.Enum):
     NO_READ = enum.auto()
     NOT_UNKNOWN = enum.auto()
     AS_UPPER_CASE = enum.auto()
-    FIRST_WORD = enum.auto()
-    """The class that a library documents for the statement's first word."""
 
 
 @dataclasses.dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The rules for every packet reader, statement-ID parser and classifier, and for clients."""
+"""The rules for every packet reader, statement-ID parser, classifier and client."""
 
 from __future__ import annotations
 
@@ -92,53 +92,12 @@ DISTINGUISHES: Final = Rule(
     DECLARED,
     needs=("distinguishes",),
 )
-
-# The following rules are for the built-in subjects only.
-_DB_API: Final = "PEP 249"
-_CLIENTS: Final = "the MySQL manual, Security"
-STATEMENT_TYPES: Final = Rule(
-    "statement-types",
-    "A library gives a statement the class of its first word.",
-    "the library's documentation",
-)
-REPLIES: Final = Rule(
-    "replies", "A client returns the results that valid packets encode.", _PROTOCOL
-)
-COMMANDS: Final = Rule(
-    "commands", "A client's packets encode what the application has asked for.", _PROTOCOL
-)
-CHUNKS: Final = Rule("chunks", "A client behaves the same however the stream is split.", _PROTOCOL)
 DOCUMENTED_ERRORS: Final = Rule(
-    "documented-errors", "A client raises only its own errors for malformed packets.", _DB_API
-)
-CLIENT_MEMORY: Final = Rule(
-    "client-memory",
-    "A client's memory is proportional to the bytes that it receives.",
-    "the resource bounds of this target",
-    Severity.RESOURCES,
-)
-ONE_LITERAL: Final = Rule(
-    "one-literal",
-    "A client writes a text as exactly one literal with its value.",
-    "CWE-89",
-    Severity.SECURITY,
-)
-PARAMETERS: Final = Rule(
-    "parameters",
-    "A client sends the application's query with the values of its parameters.",
-    _DB_API,
+    "documented-errors", "A client raises only its own errors, whatever a server sends.", "PEP 249"
 )
 SECRETS: Final = Rule(
     "secrets",
-    "A server obtains no private file, and no clear-text password without TLS.",
-    _CLIENTS,
+    "A server obtains no local file, and no clear-text password without TLS.",
+    "the MySQL manual, Security",
     Severity.SECURITY,
 )
-OWN_ANSWER: Final = Rule(
-    "own-answer", "A query never gets the answer to an earlier one.", _PROTOCOL, Severity.SECURITY
-)
-OF_OTHERS: Final = (
-    STATEMENT_TYPES, REPLIES, COMMANDS, CHUNKS, DOCUMENTED_ERRORS, CLIENT_MEMORY, ONE_LITERAL,
-    PARAMETERS, SECRETS, OWN_ANSWER,
-)  # fmt: skip
-"""The rules that do not apply to the user's function or class."""

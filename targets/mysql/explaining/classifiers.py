@@ -1,4 +1,4 @@
-"""Explains the failures of the user's classifier, and of the statement types of sqlparse."""
+"""Explains the failures of the user's classifier."""
 
 from __future__ import annotations
 
@@ -9,15 +9,14 @@ from typing import Final
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.reduction import smallest
-from fuzzfarm.targets.kit.spelling import rejecting
-from fuzzfarm.targets.mysql.checks import classify, labels
+from fuzzfarm.targets.mysql.checks import labels
 from fuzzfarm.targets.mysql.checks.labels import UNKNOWN, RightLabel, Wanted
-from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
+from fuzzfarm.targets.mysql.checks.packets import payloads_of, statement_in
 from fuzzfarm.targets.mysql.explaining import known_kinds, statements
 from fuzzfarm.targets.mysql.inputs import kinds
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import look_up
-from fuzzfarm.targets.mysql.interface import Implementation, Parts
+from fuzzfarm.targets.mysql.interface import Parts
 from fuzzfarm.targets.mysql.subjects.code import Label
 from fuzzfarm.targets.mysql.subjects.shapes import Classifier
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
@@ -83,22 +82,13 @@ class _Calls:
     """The template that makes a label comparable with `==`."""
 
 
-_SQLPARSE: Final = _Calls(
-    "sqlparse.sql.Statement.get_type",
-    rejecting(["sqlparse"]).extended(["import sqlparse"]),
-    lambda text: f"sqlparse.parse({literal(text)})[0].get_type()",
-    '"SELECT"',
-)
-
-
 def assess(failed: FailedCase) -> Assessment:
     """Classify a statement by the catalog. It convinces most in its plain spelling."""
-    texts = [failed.data.decode("utf-8", "replace")]
     if isinstance(owed := failed.owed, RightLabel):
         if owed.kind is not None:
             return Assessment(InputClass.VALID)
         texts = [owed.text]
-    elif failed.subject.takes_commands:
+    else:
         found = map(statement_in, payloads_of(failed.data))
         texts = [text for text in found if text is not None]
     entries = [*map(statements.entry_of, texts)]
@@ -107,7 +97,7 @@ def assess(failed: FailedCase) -> Assessment:
     return Assessment(input_class, is_convincing=is_plain)
 
 
-def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanation:
+def explain(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanation:
     """Return the call of the user's classifier."""
     writer = CallWriter(shape.code, failed.calls)
     spelling = writer.spelling
@@ -126,36 +116,27 @@ def explain_own(failed: FailedCase, parts: Parts, shape: Classifier) -> Explanat
     calls = _Calls(spelling.function, spelling.setting(), call, read_source, comparable)
     if not isinstance(failed.attempt, str):
         return Explanation(function=spelling.function)
-    return _explained(
-        failed, failed.attempt, calls, lambda text, kind: labels.require(text, parts, kind)
-    )
+    return _explained(failed, failed.attempt, calls, parts)
 
 
-def explain_sqlparse(failed: FailedCase) -> Explanation:
-    """Return the call of sqlparse."""
-    text = failed.data.decode("utf-8", "replace")
-    return _explained(
-        failed, text, _SQLPARSE, lambda other, _: classify.check(other.encode(), failed.subject)
-    )
+def _explained(failed: FailedCase, text: str, calls: _Calls, parts: Parts) -> Explanation:
+    def error_for(case: tuple[str, Kind | None]) -> Exception | None:
+        return error_of(labels.require, case[0], parts, case[1])
 
-
-def _explained(
-    failed: FailedCase, text: str, calls: _Calls, require: Callable[[str, Kind | None], None]
-) -> Explanation:
     error = failed.error
     case: tuple[str, Kind | None] = (text, None)
     if isinstance(failed.owed, RightLabel):
         case = (failed.owed.text, failed.owed.kind)
     if can_repeat(error):
-        case = smallest(case, _simpler, lambda other: is_same(error_of(require, *other), error))
-        error = error_of(require, *case) or error
+        case = smallest(case, _simpler, lambda other: is_same(error_for(other), error))
+        error = error_for(case) or error
     text, kind = case
     owed = error.owed if isinstance(error, Violation) else None
     wanted = None
     if isinstance(owed, RightLabel):
         text = owed.text
         wanted = owed.wanted
-        expected, script = _for_label(owed, calls, failed.subject)
+        expected, script = _for_label(owed, calls, parts)
     else:
         is_accident = failed.violation is None
         expected = "a label, or a deliberate rejection" if is_accident else "a label, as before"
@@ -165,7 +146,7 @@ def _explained(
     if kind is not None and kind in kinds.PLAIN_QUERIES:
         needs = _OF_QUERIES[kind]
     elif can_repeat(error):
-        needs = tuple(_needs(text, wanted, failed.subject))
+        needs = tuple(_needs(text, wanted, parts))
     return Explanation(
         function=calls.function,
         summary=error.symptom if isinstance(error, Violation) else "",
@@ -183,13 +164,12 @@ def _simpler(case: tuple[str, Kind | None]) -> Iterator[tuple[str, Kind | None]]
     return ((other, None) for other in statements.simpler(text))
 
 
-def _for_label(right: RightLabel, calls: _Calls, subject: Implementation) -> tuple[str, Script]:
+def _for_label(right: RightLabel, calls: _Calls, parts: Parts) -> tuple[str, Script]:
     """Return the right label in words, and the script."""
     text = right.text
     shown = [calls.call(text)]
     other = calls.read
-    assert subject.parts is not None, "a classifier is a part"
-    read = repr("SELECT" if calls is _SQLPARSE else subject.parts.read_label)
+    read = repr(parts.read_label)
     match right.wanted:
         case Wanted.READ:
             expected = f"{read}, the label of reads"
@@ -201,9 +181,6 @@ def _for_label(right: RightLabel, calls: _Calls, subject: Implementation) -> tup
                 kind = statement.kind
             effect = _EFFECTS.get(kind, f"is of the declared kind {kind}")
             expected = f"another label than {read}, because the statement {effect}"
-        case Wanted.FIRST_WORD:
-            other = literal(text.split(maxsplit=1)[0].upper())
-            expected = f"{other}, the first word"
         case Wanted.NOT_UNKNOWN:
             expected = "two different labels"
             other = calls.call(UNKNOWN)
@@ -219,7 +196,7 @@ def _for_label(right: RightLabel, calls: _Calls, subject: Implementation) -> tup
     return expected, writing.script(calls.setting, calls.comparable.format(shown[-1]), owed, shown)
 
 
-def _needs(text: str, wanted: Wanted | None, subject: Implementation) -> Iterator[str]:
+def _needs(text: str, wanted: Wanted | None, parts: Parts) -> Iterator[str]:
     """Yield the forms that mislead the classifier, or else the kind of statement that does."""
     statement = statements.entry_of(text)
     if wanted is Wanted.AS_UPPER_CASE:
@@ -232,15 +209,13 @@ def _needs(text: str, wanted: Wanted | None, subject: Implementation) -> Iterato
         yield from (_FORMS[form] for form in forms - incidental)
     elif statement.kind not in kinds.WRITING and wanted is not Wanted.NOT_UNKNOWN:
         yield f"a statement of the kind {statement.kind}"
-    elif wanted is Wanted.NO_READ and _reads_unknown(subject):
+    elif wanted is Wanted.NO_READ and _reads_unknown(parts):
         yield "a first word that the classifier does not know"
     else:
         yield f"a statement that begins with {text.split(maxsplit=1)[0]}"
 
 
-def _reads_unknown(subject: Implementation) -> bool:
-    parts = subject.parts
-    assert parts is not None, "the subject is a classifier"
+def _reads_unknown(parts: Parts) -> bool:
     assert parts.label is not None
     try:
         return parts.label(UNKNOWN) == parts.read_label

@@ -1,4 +1,4 @@
-"""Passes each failure of `mysql` to the module that knows its check, and explains a sample."""
+"""Passes each failure of `mysql` to the module that knows the shape, and explains a sample."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from typing import Final
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.reader_samples import SampleWriter
-from fuzzfarm.targets.mysql.explaining import classifiers, id_parsers, packet_readers
-from fuzzfarm.targets.mysql.explaining.clients import dialogs, parameters, rogue_servers
+from fuzzfarm.targets.mysql.explaining import classifiers, clients, id_parsers, packet_readers
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, EXECUTE, Numbering
-from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.mysql.interface import CLIENT, Parts
 from fuzzfarm.targets.mysql.subjects.code import (
     FIRST,
     ID_SHAPES,
@@ -23,7 +22,7 @@ from fuzzfarm.targets.mysql.subjects.code import (
     WRITES,
     sample_of,
 )
-from fuzzfarm.targets.mysql.subjects.shapes import Classifier, IdParser, PacketReader
+from fuzzfarm.targets.mysql.subjects.shapes import Classifier, Client, IdParser, PacketReader
 from fuzzfarm.targets.toolkit.calls import Ending
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
@@ -31,45 +30,35 @@ from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.owed import Holds
 from fuzzfarm.targets.toolkit.scripts import Script
 
-_OF_CLIENTS: Final = {
-    **dict.fromkeys(("packets", "split", "roundtrip"), Explainer(dialogs.assess, dialogs.explain)),
-    "escape": Explainer(parameters.assess, parameters.explain),
-    "rogue": Explainer(lambda _: Assessment(), rogue_servers.explain),
-}
-"""The explainer for each check of a client. It writes calls for PyMySQL only."""
-
 
 def assess(failed: FailedCase) -> Assessment | None:
-    """Return the class of the input, or None for a server or a reader of binary logs."""
-    subject = failed.subject
-    if not isinstance(subject, Implementation):
-        return None
-    if subject.parts is not None and isinstance(subject.parts.shape, PacketReader):
-        return packet_readers.assess(failed, subject.parts)
-    if subject.parts is not None and isinstance(subject.parts.shape, IdParser):
-        return id_parsers.assess(failed)
-    if failed.check == "classify" or subject.takes_commands:
-        return classifiers.assess(failed)
-    if failed.check in _OF_CLIENTS:
-        return _OF_CLIENTS[failed.check].assess(failed)
+    """Return the class of the input, or None for the reference."""
+    parts: Parts = failed.subject
+    match parts.shape:
+        case PacketReader():
+            return packet_readers.assess(failed, parts)
+        case IdParser():
+            return id_parsers.assess(failed)
+        case Classifier():
+            return classifiers.assess(failed)
+        case Client():
+            return clients.assess(failed)
     return None
 
 
 def explain(failed: FailedCase) -> Explanation | None:
-    """Return the calls that show a failure of the user's code, of PyMySQL or of sqlparse."""
-    subject: Implementation = failed.subject
-    if subject.name == "pymysql":
-        return _OF_CLIENTS[failed.check].explain(failed)
-    if subject.name == "sqlparse":
-        return classifiers.explain_sqlparse(failed)
-    parts = subject.parts
-    if parts is None or parts.shape is None:
-        return None
-    if isinstance(parts.shape, Classifier):
-        return classifiers.explain_own(failed, parts, parts.shape)
-    if isinstance(parts.shape, IdParser):
-        return id_parsers.explain(failed, parts, parts.shape)
-    return packet_readers.explain(failed, parts, parts.shape)
+    """Return the calls that show a failure, or None for the reference."""
+    parts: Parts = failed.subject
+    match parts.shape:
+        case PacketReader():
+            return packet_readers.explain(failed, parts, parts.shape)
+        case IdParser():
+            return id_parsers.explain(failed, parts, parts.shape)
+        case Classifier():
+            return classifiers.explain(failed, parts, parts.shape)
+        case Client():
+            return clients.explain(failed, parts.shape)
+    return None
 
 
 def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
@@ -79,7 +68,7 @@ def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
         found = _of_id_parser(broken, writer)
     elif broken.shape.startswith("classify("):
         found = _of_classifier(broken, writer)
-    elif broken.trait:
+    elif broken.trait or broken.shape == CLIENT:
         return None
     else:
         found = _of_reader(code, broken.shape, writer)

@@ -12,7 +12,7 @@ from fuzzfarm.targets.kit.call_writer import CallWriter
 from fuzzfarm.targets.kit.reduction import shorter, smallest
 from fuzzfarm.targets.kit.value_code import source_of
 from fuzzfarm.targets.mysql.checks import statement_ids
-from fuzzfarm.targets.mysql.checks.parts import payloads_of
+from fuzzfarm.targets.mysql.checks.packets import payloads_of
 from fuzzfarm.targets.mysql.checks.statement_ids import ID_END, id_in
 from fuzzfarm.targets.mysql.explaining import sources
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.mysql.inputs import framing
@@ -37,21 +36,11 @@ def of_bytes(data: bytes) -> str:
     return literal(data)
 
 
-def of_tuple(items: Sequence[str]) -> str:
-    """Return the expression for a tuple of these expressions."""
-    if len(items) == 1:
-        return f"({items[0]},)"
-    return f"({', '.join(items)})"
-
-
-def of_packets(stream: bytes, special: Mapping[bytes, str] | None = None) -> list[str]:
-    """Return the expressions for the parts of a stream, which use `offline.packet`.
-
-    `special` has the expressions for payloads that are no constants.
-    """
+def of_packets(stream: bytes) -> list[str]:
+    """Return the expressions for the parts of a stream, which use `offline.packet`."""
     packets, rest = framing.split(stream)
     first = packets[0].number if packets else 0
-    written = {packet.payload: of_bytes(packet.payload) for packet in packets} | dict(special or {})
+    written = {packet.payload: of_bytes(packet.payload) for packet in packets}
     terms = [f"packet({packet.number}, {written[packet.payload]})" for packet in packets]
     if len(packets) > MOST_LINES:
         payload = packets[0].payload

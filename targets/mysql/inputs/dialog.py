@@ -1,12 +1,11 @@
-"""The input format of the client checks: connection options and the packets that the server sends.
+"""The input format of the checks `packets` and `classify`: options and a stream of packets.
 
 A decoded input is called a dialog. It has four option bytes, followed by packets. Each packet has
 three length bytes (little-endian), a fourth byte and a payload. The last packet may be truncated.
 
-The server assigns sequence numbers itself, so that mutations can delete and move packets. The
-fourth byte instead selects padding for the payload (`GROWTH`), which lets a short input describe a
-packet larger than 16 MiB. With the option `numbered`, packets are sent unchanged and the fourth
-byte is the sequence number.
+Sequence numbers are assigned afterwards, so that mutations can delete and move packets. The fourth
+byte instead selects padding for the payload (`GROWTH`), which lets a short input describe a packet
+larger than 16 MiB. `framing.py` defines the options.
 """
 
 from __future__ import annotations
@@ -16,9 +15,7 @@ import functools
 import struct
 import zlib
 from collections.abc import Iterable
-from typing import Any, Final
-
-from fuzzfarm.targets.toolkit.notes import note
+from typing import Final
 
 OPTIONS_BYTES: Final = 4
 HEADER_BYTES: Final = 4
@@ -26,15 +23,6 @@ HEADER: Final = struct.Struct("<I")
 """A packet header as one integer: 24 bits of length, then the fourth byte."""
 MAX_PAYLOAD: Final = 0xFFFFFF
 """The payload length at which a payload continues in the next packet."""
-COMMANDS: Final = ("query", "stream", "prepare", "fetch-some", "ping", "dictionary", "early", "raw")
-"""The ways in which the client can be used.
-
-In order: a buffered query, an unbuffered query, a prepared statement, a query fetched a few rows at
-a time, a ping, rows as dictionaries, an unbuffered query that is closed after one row, and a query
-whose values are not converted.
-"""
-CHARSETS: Final = ("utf8mb4", "latin1", "utf8mb3", "ascii", "gbk", "cp932", "big5", "utf8")
-PLUGINS: Final = ("mysql_native_password", "caching_sha2_password")
 _FILLER: Final = bytes(range(ord("a"), ord("z")))
 """The padding pattern. Its length is coprime with block sizes, so that any shift is detected."""
 
@@ -64,61 +52,6 @@ LARGE: Final = len(GROWTH) - 7
 _LARGE: Final = frozenset(range(LARGE, len(GROWTH)))
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Options:
-    """The options that determine how the client connects and which commands it sends."""
-
-    own_start: bool = False
-    """Whether the input supplies the greeting and login packets; otherwise valid ones are sent."""
-    numbered: bool = False
-    """Whether the packets are sent unchanged and all at once, with their own sequence numbers."""
-    deprecate_eof: bool = False
-    """Whether the server offers to end results with OK packets instead of EOF packets."""
-    attributes: bool = False
-    """Whether the server offers query attributes."""
-    plugin: str = PLUGINS[0]
-    long_names: bool = False
-    """Whether the client connects with long user, database and program names."""
-    charset: str = CHARSETS[0]
-    upper: bool = False
-    """Whether the character set name is in upper case, which MySQL treats the same."""
-    debug: bool = False
-    """Whether the client's debug output is switched on, if it has any."""
-    command: str = COMMANDS[0]
-    parameters: int = 0
-    """The index of the parameters for a prepared statement in `parameters.SETS`."""
-
-    @classmethod
-    def read(cls, data: bytes) -> Options:
-        """Decode the four option bytes.
-
-        Every value is valid, and missing bytes count as zero.
-
-        >>> Options.read(bytes([1, 0, 2])).command
-        'prepare'
-        """
-        how, text, command, parameters = data[:OPTIONS_BYTES].ljust(OPTIONS_BYTES, b"\0")
-        return cls(
-            own_start=bool(how & 1),
-            numbered=bool(how & 2),
-            deprecate_eof=bool(how & 4),
-            attributes=bool(how & 8),
-            plugin=PLUGINS[how >> 4 & 1],
-            long_names=bool(how & 32),
-            charset=CHARSETS[text & 7],
-            upper=bool(text & 8),
-            debug=bool(how & 64),
-            command=COMMANDS[command & 7],
-            parameters=parameters,
-        )
-
-    @property
-    def charset_name(self) -> str:
-        """The character set name as it is passed to PyMySQL and the clients derived from it."""
-        name = "utf8" if self.charset == "utf8mb3" else self.charset
-        return name.upper() if self.upper else name
-
-
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class InputPacket:
     """One packet of the input."""
@@ -131,44 +64,22 @@ class InputPacket:
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
 class Dialog:
-    """A decoded input: the client's options and the server's packets."""
+    """A decoded input."""
 
-    options: Options
     packets: tuple[InputPacket, ...]
-    stream: bytes = b""
-    """All bytes that the peer sends, for subjects that do not work with packets."""
-    scanned: dict[int, Any] = dataclasses.field(
-        default_factory=dict, init=False, repr=False, compare=False
-    )
-    """A cache of the results of `scan.replies`, keyed by the index of the first packet."""
 
     @classmethod
-    def read(cls, data: bytes, *, prepares: bool = True) -> Dialog:
-        """Decode any bytes as a dialog.
-
-        If `prepares` is false, a plain query replaces the prepared statement.
-        """
-        options = _options(data[:OPTIONS_BYTES], prepares)
+    def read(cls, data: bytes) -> Dialog:
+        """Decode any bytes as a dialog."""
         packets = _packets(data)
         if _has_large(packets):
             _one_large(packets, may_be_large(data))
-        return cls(options, tuple(packets))
+        return cls(tuple(packets))
 
     @property
     def large(self) -> bool:
         """Whether the dialog contains a packet of about 16 MiB or more."""
         return _has_large(self.packets)
-
-
-@functools.lru_cache(maxsize=4096)
-def _options(data: bytes, prepares: bool) -> Options:
-    options = Options.read(data)
-    if options.command != "prepare":
-        return options
-    if not prepares:
-        return dataclasses.replace(options, command="query")
-    # Parameters contain arbitrary Unicode text, which few character sets can encode.
-    return dataclasses.replace(options, charset=CHARSETS[0])
 
 
 def _packets(data: bytes) -> list[InputPacket]:
@@ -242,13 +153,6 @@ def grown(packet: InputPacket) -> bytes:
     if not 0 < packet.fourth < len(GROWTH):
         return packet.payload
     return _large(packet) if is_large(packet) else _grown(packet)
-
-
-def note_dialog(dialog: Dialog) -> None:
-    """Record the client's options and the server's payloads for a crash report."""
-    note("settings", dialog.options)
-    numbered = dialog.options.numbered
-    note("sent", lambda: [it.payload if numbered else grown(it) for it in dialog.packets])
 
 
 def _grown(packet: InputPacket) -> bytes:

@@ -66,7 +66,9 @@ FLAWED: Final = {
 
 
 def examples(check: str) -> Iterator[bytes]:
-    """Yield the examples of a check on the user's code."""
+    """Yield the examples of a check. `hostile` has only its seeds."""
+    if check == "hostile":
+        return
     yield from map(query, dict.fromkeys(statements()))
     if check == "packets":
         yield from (*streams(), large(MAX_PAYLOAD - 1), *SPLIT)

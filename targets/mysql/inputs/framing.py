@@ -27,7 +27,7 @@ WITHOUT_ID: Final = tuple(command for command in range(0x20) if command not in A
 PING: Final = b"\x0e"
 NUMBERS: Final = 256
 NUMBERED: Final = b"\x02"
-"""The first option byte of a dialog whose packets are sent as they are written."""
+"""The bit in the first option byte of a dialog whose packets are sent as they are written."""
 WHOLE: Final = b"\x80W"
 """The first option bytes of a stream that arrives in one piece, so that a bug with chunks hides no
 other. The third is added to the last sequence number.
@@ -80,13 +80,12 @@ def wire(
 
     Without `grows_large`, no payload is padded to 16 MiB, which is slow and tests only readers.
     """
-    decoded = Dialog.read(data)
-    if decoded.options.numbered:
+    if data and data[0] & NUMBERED[0]:
         return data[OPTIONS_BYTES:]
     packets: list[Packet] = []
     last = None
     rest = b""
-    for packet in decoded.packets:
+    for packet in Dialog.read(data).packets:
         if packet.claimed >= 0:
             rest = _header(packet.claimed, numbering.after(last)) + packet.payload
             break

@@ -1,1 +1,1 @@
-"""The reference client: a MySQL packet codec whose memory use is bounded by the bytes received."""
+"""The target's own parsers, and the codec of the protocol that `mysql_proxy` builds on."""

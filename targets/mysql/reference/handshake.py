@@ -5,10 +5,10 @@ authentication.
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import struct
 from typing import Final
 
-from fuzzfarm.targets.mysql.inputs.credentials import hashed, masked
 from fuzzfarm.targets.mysql.reference.packets import (
     ProtocolError,
     read_integer,
@@ -16,7 +16,6 @@ from fuzzfarm.targets.mysql.reference.packets import (
     write_integer,
     write_string,
 )
-from fuzzfarm.targets.toolkit import faults
 
 CONNECT_WITH_DB: Final = 0x8
 PROTOCOL_41: Final = 0x200
@@ -87,7 +86,7 @@ def parse_greeting(payload: bytes) -> Greeting:
     if end < 0:
         raise ProtocolError("the version does not end")
     run = end + 14
-    if len(payload) < run + 8 and not faults.on("greeting-cut"):
+    if len(payload) < run + 8:
         raise ProtocolError("the greeting is too short")
     challenge = payload[end + 5 : end + 13]
     fixed = payload[run : run + 8]
@@ -111,12 +110,24 @@ def proof(plugin: bytes, password: bytes, challenge: bytes) -> bytes:
         return b""
     challenge = challenge[:20]
     if plugin == b"mysql_native_password":
-        once, twice = hashed("sha1", password)
-        return masked("sha1", once, challenge + twice)
+        once, twice = _hashed("sha1", password)
+        return _masked("sha1", once, challenge + twice)
     if plugin == b"caching_sha2_password":
-        once, twice = hashed("sha256", password)
-        return masked("sha256", once, twice + challenge)
+        once, twice = _hashed("sha256", password)
+        return _masked("sha256", once, twice + challenge)
     raise ProtocolError("no such way to prove a password")
+
+
+def _hashed(algorithm: str, password: bytes) -> tuple[bytes, bytes]:
+    """Return the digest of a password and the digest of that digest."""
+    once = hashlib.new(algorithm, password).digest()
+    return once, hashlib.new(algorithm, once).digest()
+
+
+def _masked(algorithm: str, digest: bytes, salted: bytes) -> bytes:
+    """Return `digest` XOR the hash of `salted`."""
+    mask = hashlib.new(algorithm, salted).digest()
+    return (int.from_bytes(digest) ^ int.from_bytes(mask)).to_bytes(len(digest))
 
 
 def write_response(response: Response) -> bytes:

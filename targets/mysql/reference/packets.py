@@ -93,12 +93,11 @@ def write_packets(payload: bytes, sequence: int) -> tuple[bytes, int]:
     at = 0
     while True:
         piece = payload[at : at + MAX_PAYLOAD]
-        number = sequence if faults.on("sequence-255") else sequence & 0xFF
-        parts += (_FOUR_BYTES.pack(len(piece) | number << 24), piece)
+        parts += (_FOUR_BYTES.pack(len(piece) | (sequence & 0xFF) << 24), piece)
         sequence += 1
         at += MAX_PAYLOAD
         if len(piece) < MAX_PAYLOAD:
-            return b"".join(parts), sequence if faults.on("sequence-255") else sequence & 0xFF
+            return b"".join(parts), sequence & 0xFF
 
 
 def read_integer(data: bytes, at: int) -> tuple[int, int] | None:
@@ -119,8 +118,6 @@ def read_integer(data: bytes, at: int) -> tuple[int, int] | None:
     width = {0xFC: 2, 0xFD: 3, 0xFE: 8}.get(first)
     if width is None or at + 1 + width > len(data):
         return None
-    if first == 0xFD and faults.on("three-byte-length"):
-        return int.from_bytes(data[at + 1 : at + 3], "little"), at + 4
     return int.from_bytes(data[at + 1 : at + 1 + width], "little"), at + 1 + width
 
 
@@ -134,7 +131,7 @@ def write_integer(number: int) -> bytes:
     """
     if not 0 <= number < 1 << 64:
         raise ValueError(f"{number} has no length-encoding")
-    if number < NULL or (number == NULL and faults.on("length-251")):
+    if number < NULL:
         return number.to_bytes()
     for first, width in ((0xFC, 2), (0xFD, 3)):
         if number < 1 << (8 * width):

@@ -8,7 +8,6 @@ from collections.abc import Generator
 from typing import Any, Final
 
 from fuzzfarm.targets.mysql.reference.packets import NULL, ProtocolError, read_integer, read_string
-from fuzzfarm.targets.toolkit import faults
 
 MORE_RESULTS: Final = 8
 MAX_COLUMNS: Final = 4096
@@ -67,16 +66,7 @@ def read_reply(results: list[ResultSet], *, binary: bool) -> Replies:
     while more:
         result = yield from _read_result(binary=binary)
         results.append(result)
-        more = bool(result.status & MORE_RESULTS) and not faults.on("one-result")
-
-
-def read_pong() -> Replies:
-    """Parse the reply to a ping."""
-    payload = yield
-    check_error(payload)
-    if payload[0] != 0:
-        raise ProtocolError("a ping has no other answer")
-    read_ok(payload)
+        more = bool(result.status & MORE_RESULTS)
 
 
 def read_prepared() -> Generator[None, bytes, tuple[int, int]]:
@@ -104,8 +94,6 @@ def check_error(payload: bytes) -> None:
     state, text = b"", payload[3:]
     if text[:1] == b"#" and len(text) >= 6:
         state, text = text[1:6], text[6:]
-    elif faults.on("error-state"):
-        text = payload[9:]
     raise ServerError(code, state, text.decode("utf-8", "replace"))
 
 
@@ -130,8 +118,6 @@ def _read_result(*, binary: bool) -> Generator[None, bytes, ResultSet]:
     if count is None or count[0] > MAX_COLUMNS:
         raise ProtocolError("no number of columns")
     fields = yield from _read_fields(count[0])
-    if faults.on("first-eof"):
-        return ResultSet(fields, (), 0, 0, 0, 0, binary)
     rows: list[Row] = []
     while True:
         payload = yield
@@ -147,7 +133,7 @@ def _is_end(payload: bytes) -> bool:
 
     A row can start with the same byte, but is then longer.
     """
-    return payload[:1] == b"\xfe" and (len(payload) < 9 or faults.on("end-of-rows"))
+    return payload[:1] == b"\xfe" and len(payload) < 9
 
 
 def _read_fields(count: int) -> Generator[None, bytes, tuple[ColumnDefinition, ...]]:
@@ -193,11 +179,10 @@ def _binary_row(payload: bytes, fields: tuple[ColumnDefinition, ...]) -> Row:
     if len(payload) < 1 + bits:
         raise ProtocolError("a row is shorter than its NULL bits")
     nulls = int.from_bytes(payload[1 : 1 + bits], "little")
-    offset = 0 if faults.on("null-bits") else 2
     at = 1 + bits
     row: list[Cell] = []
     for index, field in enumerate(fields):
-        if nulls >> (index + offset) & 1:
+        if nulls >> (index + 2) & 1:  # the first two bits are reserved
             row.append(None)
             continue
         cell, at = _binary_cell(payload, at, field)

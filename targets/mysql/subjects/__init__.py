@@ -1,1 +1,1 @@
-"""The adapters of the implementations under test, and the checks that suit only one."""
+"""Connects the user's code and the reference to the checks."""

@@ -1,6 +1,7 @@
-"""The adapter of the user's own parsers, which are selected as `mysql@MODULE:NAME`.
+"""The adapter of the user's code, which is selected as `mysql@MODULE:NAME`.
 
-Samples show whether the code is a packet reader, a statement-ID parser or a classifier.
+Samples show whether the code is a packet reader, a statement-ID parser or a classifier. A client
+is declared as one.
 """
 
 from __future__ import annotations
@@ -15,14 +16,17 @@ from typing import Final
 from fuzzfarm.targets.kit import readers
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
+from fuzzfarm.targets.mysql.checks.hostile import PASSWORD, Server
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import greeting
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, QUERY, Numbering, Packet, messages
-from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait
-from fuzzfarm.targets.mysql.subjects.shapes import Classifier, IdParser, PacketReader
+from fuzzfarm.targets.mysql.interface import CLIENT, Features, Parts, Trait
+from fuzzfarm.targets.mysql.subjects.shapes import Classifier, Client, IdParser, PacketReader
 from fuzzfarm.targets.toolkit.calls import without_addresses
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
 from fuzzfarm.targets.toolkit.values import flattened, scalars
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 FIRST = b"\x03SELECT 'first'"
 SECOND = b"\x03DO 2"
@@ -40,20 +44,17 @@ Fitting = Iterator[tuple[str, Callable[[], Parts]]]
 
 
 @adapter("mysql")
-def adapt(sampler: Sampler) -> Implementation:
+def adapt(sampler: Sampler) -> Parts:
     """Return the user's code as a subject."""
     code = sampler.code
     make_parts = sampler.choose(_fitting(sampler), code.missing_method())
-    parts = dataclasses.replace(make_parts(), features=code.features(Features))
-    return Implementation(
-        str(code.name), parts=parts, takes_commands=True, is_client=False, modules=code.modules
-    )
+    return dataclasses.replace(make_parts(), features=code.features(Features))
 
 
 def _fitting(sampler: Sampler) -> Fitting:
     """Return the shapes that fit. Code keeps its task, as a broken parser may seem to classify."""
     if shape := sampler.code.contract.shape:
-        tasks = {"statement_id": _id_parsers, "classify": _classifiers}
+        tasks = {"statement_id": _id_parsers, "classify": _classifiers, CLIENT: _clients}
         return tasks.get(shape.partition("(")[0], _readers)(sampler)
     return itertools.chain(_readers(sampler), _id_parsers(sampler), _classifiers(sampler))
 
@@ -125,6 +126,14 @@ def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> P
         numberings=tuple(_numberings(sampler, reader)) or (numbering,),
         shape=PacketReader(reader, sample, second),
     )
+
+
+def _clients(sampler: Sampler) -> Fitting:
+    """Yield the shape of a client if the code answers a greeting."""
+    server = Server(bytes(Packet(0, greeting())))
+    sampler.sample(MemorySocket(server), PASSWORD, shape=CLIENT)
+    if server.from_client:
+        yield CLIENT, lambda: Parts(converse=sampler.code, shape=Client(sampler.code))
 
 
 def _id_parsers(sampler: Sampler) -> Fitting:

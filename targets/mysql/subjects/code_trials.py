@@ -20,7 +20,7 @@ from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.inputs.framing import QUERY, Numbering, Packet
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.spelling import PLAIN
-from fuzzfarm.targets.mysql.interface import Flaw, Implementation, Parts
+from fuzzfarm.targets.mysql.interface import Flaw, Parts
 
 _CHECKS: Final = ("packets",)
 _FEWEST_INPUTS: Final = 3
@@ -34,12 +34,6 @@ _HOLES: Final = {
 """The queries that write, by the text that a guard looks for to stop them."""
 
 
-def parts_of(subject: Implementation) -> Parts:
-    """Return the parts of the user's code."""
-    assert subject.parts is not None, "the user's code is one of the parts"
-    return subject.parts
-
-
 def _trial(key: str, value: object, inputs: Sequence[bytes]) -> Trial:
     return Trial(key, value, _CHECKS, inputs, cost=ONLY_INPUTS)
 
@@ -50,8 +44,7 @@ def _of_word(key: str, word: str, texts: Iterable[str]) -> Trial:
     return _trial(key, [str(word)], inputs + inputs[:1] * (_FEWEST_INPUTS - len(inputs)))
 
 
-def _features(subject: Implementation) -> Iterator[Trial]:
-    parts = parts_of(subject)
+def _features(parts: Parts) -> Iterator[Trial]:
     if parts.label is not None:
         yield from _of_kinds(parts)
         yield from _of_forms(parts)
@@ -60,7 +53,7 @@ def _features(subject: Implementation) -> Iterator[Trial]:
         yield from _coarse()
     elif parts.statement_id is not None:
         yield _trial("rejects", [Flaw.OTHER_COMMAND.value], examples.FLAWED[Flaw.OTHER_COMMAND])
-    else:
+    elif parts.read_packets is not None:
         yield from _of_reader(parts)
 
 
@@ -161,15 +154,14 @@ def _of_reader(parts: Parts) -> Iterator[Trial]:
         yield _trial("rejects", [flaw.value], examples.FLAWED[flaw])
 
 
-def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator[bytes]:
-    parts = parts_of(subject)
+def _valid_inputs(parts: Parts, _inputs: Iterable[bytes]) -> Iterator[bytes]:
     if parts.label is not None:
         invalid = (*PLAIN[Kind.EMPTY], *PLAIN[Kind.UNKNOWN])
         texts = (text for text in examples.statements() if text not in invalid)
         yield from map(examples.query, itertools.islice(texts, _MOST_VALID))
     elif parts.statement_id is not None:
         yield from examples.valid_ids()
-    else:
+    elif parts.read_packets is not None:
         limit = parts.features.max_payload_bytes or MAX_PAYLOAD
         streams = examples.valid_streams(framing.WHOLE)
         for data in (*streams, *examples.EMPTY, examples.large(MAX_PAYLOAD - 1)):
@@ -178,8 +170,7 @@ def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator
                 yield data
 
 
-def _send(subject: Implementation, data: bytes) -> None:
-    parts = parts_of(subject)
+def _send(parts: Parts, data: bytes) -> None:
     stream = framing.wire(data, parts.numberings[0])
     if parts.read_packets is not None:
         parts.read_packets([stream])

@@ -13,12 +13,11 @@ from typing import Final
 from fuzzfarm.targets.kit.comparing import Comparison
 from fuzzfarm.targets.kit.reduction import shorter
 from fuzzfarm.targets.mysql.checks import reading
-from fuzzfarm.targets.mysql.checks.parts import payloads_of, statement_in
+from fuzzfarm.targets.mysql.checks.packets import payloads_of, statement_in
 from fuzzfarm.targets.mysql.explaining import known_kinds
 from fuzzfarm.targets.mysql.inputs import commands, examples, framing, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import OPTIONS_BYTES, Dialog
-from fuzzfarm.targets.mysql.interface import Implementation
-from fuzzfarm.targets.mysql.subjects.code_trials import parts_of
+from fuzzfarm.targets.mysql.interface import Parts
 from fuzzfarm.targets.sql.explaining import simpler_statements
 from fuzzfarm.targets.toolkit import drawing, token_mutations
 from fuzzfarm.targets.toolkit.claims import Claim
@@ -39,26 +38,26 @@ def _text_in(data: bytes) -> str | None:
     return data.removeprefix(_QUERY).decode(errors="replace") if data.startswith(_QUERY) else None
 
 
-def _examples(subject: Implementation) -> Iterator[bytes]:
-    if parts_of(subject).label is not None:
+def _examples(parts: Parts) -> Iterator[bytes]:
+    if parts.label is not None:
         # Slow code does not get all examples, so both sources take turns.
         listed = sorted(examples.statements(), key=lambda text: "; " not in text)
         turns = itertools.zip_longest(listed, wide_statements.examples())
         yield from (_input(text) for turn in turns for text in turn if text is not None)
     else:
         yield from examples.streams()
-    if parts_of(subject).read_packets is not None:
+    if parts.read_packets is not None:
         yield _JOINED
 
 
-def _draw(subject: Implementation, rng: random.Random) -> bytes:
+def _draw(parts: Parts, rng: random.Random) -> bytes:
     draw = drawing.from_random(rng)
-    if parts_of(subject).label is not None:
+    if parts.label is not None:
         return _input(wide_statements.script(draw))
     return commands.build(draw)
 
 
-def _mutate(_subject: Implementation, data: bytes, words: Words, rng: random.Random) -> bytes:
+def _mutate(_parts: Parts, data: bytes, words: Words, rng: random.Random) -> bytes:
     if (text := _text_in(data)) is not None:
         return _input(token_mutations.mutated(text, words, rng))
     if not words.numbers or rng.random() < 0.5:
@@ -72,14 +71,13 @@ def _mutate(_subject: Implementation, data: bytes, words: Words, rng: random.Ran
     return examples.stream([rng.choice((as_command, as_id, as_length)), framing.PING])
 
 
-def _of_stored(subject: Implementation, data: bytes) -> bytes | None:
-    if parts_of(subject).label is None:
+def _of_stored(parts: Parts, data: bytes) -> bytes | None:
+    if parts.label is None:
         return data
     return next(map(_input, filter(None, map(statement_in, payloads_of(data)))), None)
 
 
-def _send(subject: Implementation, data: bytes) -> None:
-    parts = parts_of(subject)
+def _send(parts: Parts, data: bytes) -> None:
     if parts.label is not None:
         parts.label(_text_in(data) or "")
     elif parts.statement_id is not None:
@@ -91,7 +89,7 @@ def _send(subject: Implementation, data: bytes) -> None:
         parts.read_packets(chunks)
 
 
-def _claims(subject: Implementation, data: bytes) -> Iterator[Claim]:
+def _claims(parts: Parts, data: bytes) -> Iterator[Claim]:
     if (text := _text_in(data)) is not None:
         kind = known_kinds.kind_of(text)
         yield Claim(_CHECK, wide_statements.encode(text, kind) if kind else examples.query(text))
@@ -99,7 +97,7 @@ def _claims(subject: Implementation, data: bytes) -> Iterator[Claim]:
         yield Claim(_CHECK, data, ("joins = true",))
     else:
         payloads = payloads_of(data)
-        if b"" in payloads and parts_of(subject).read_packets is not None:
+        if b"" in payloads and parts.read_packets is not None:
             yield Claim(_CHECK, examples.EMPTY[1], ("empty-packets = true",))
         yield from (Claim(_CHECK, examples.stream([each])) for each in dict.fromkeys(payloads))
         if not Dialog.read(data).large:

@@ -42,4 +42,11 @@ class Classifier:
     """A statement that gets the label of reads."""
 
 
-Shape = PacketReader | IdParser | Classifier
+@dataclasses.dataclass(frozen=True, slots=True)
+class Client:
+    """A function that talks to a server."""
+
+    code: Code
+
+
+Shape = PacketReader | IdParser | Classifier | Client

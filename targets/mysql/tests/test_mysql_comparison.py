@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from fuzzfarm.targets.mysql.checks.parts import payloads_of
+from fuzzfarm.targets.mysql.checks.packets import payloads_of
 from fuzzfarm.targets.mysql.explaining import known_kinds
 from fuzzfarm.targets.mysql.inputs import examples, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
@@ -127,13 +127,17 @@ def test_a_regression_has_a_test_that_only_the_base_passes(before, after, shown,
 
 @pytest.mark.parametrize(
     ("before", "after"),
-    [(guard, fails_closed), (guard, allows_locks), (overlooks_later_statements, guard)],
+    [
+        (guard, fails_closed),
+        pytest.param(guard, allows_locks, marks=pytest.mark.nightly),
+        pytest.param(overlooks_later_statements, guard, marks=pytest.mark.nightly),
+    ],
 )
 def test_a_fix_or_another_policy_is_no_regression(before, after):
     assert regression(Version("mysql", before), Version("mysql", after), 300) is None
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_fails_if_a_guard_begins_to_refuse_ordinary_queries(tmp_path):
     done = gate(tmp_path, "mysql", SOURCE, "INTO|FOR|LOCK", "INTO|FOR|LOCK|BETWEEN|OR|CONCAT")
     assert done.code == 1, done

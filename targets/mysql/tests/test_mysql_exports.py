@@ -49,12 +49,18 @@ PLANTED = [
     (samples.NaiveRouter.route, "locks", samples.Router),
     (samples.judges_naively, "locks", samples.judges),
 ]
+ONE_OF_EACH_TASK = [
+    case
+    for case in PLANTED
+    if case[0] in (samples.reads_unchecked, samples.gets_signed_id, samples.needs_space)
+]
 KEYS = {samples.minds_case: "classify: the class depends on the case"}
 """The crash key of a planted bug whose sample has another bug too."""
 
 
+@pytest.mark.nightly
 def test_each_injected_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
-    assert set(INJECTED) == {name for name, fault in TARGET.faults.items() if not fault.outside}
+    assert set(INJECTED) == set(TARGET.faults)
     bugs = []
     for name, (code, declarations) in INJECTED.items():
         assert own_code.failures("mysql", code, declarations, executions=0) == {}
@@ -65,9 +71,12 @@ def test_each_injected_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
-def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
+@pytest.mark.parametrize(
+    "some", [ONE_OF_EACH_TASK, pytest.param(PLANTED, marks=pytest.mark.nightly)]
+)
+def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path, some):
     bugs = []
-    for code, declarations, fix in PLANTED:
+    for code, declarations, fix in some:
         source = first_findings.exported("mysql", code, declarations, key=KEYS.get(code, ""))
         name = samples.name_of(code)
         fixed = re.sub(rf"import {name}\b", f"import {fix.__name__} as {name}", source)

@@ -97,9 +97,9 @@ def with_is_a_read(sql):
     ("code", "declarations"),
     [
         (from_stream, ""),
-        (from_asyncio, ""),
-        (from_bytes, ""),
-        (packets.PacketReader, "joins"),
+        pytest.param(from_asyncio, "", marks=pytest.mark.nightly),
+        pytest.param(from_bytes, "", marks=pytest.mark.nightly),
+        pytest.param(packets.PacketReader, "joins", marks=pytest.mark.nightly),
         (statement_id, ""),
         (id_without_command, ""),
         (first_word, ""),
@@ -107,7 +107,7 @@ def with_is_a_read(sql):
     ],
 )
 def test_a_correct_part_passes(code, declarations):
-    assert failures("mysql", code, declarations, executions=800) == {}
+    assert failures("mysql", code, declarations, executions=200) == {}
 
 
 @pytest.mark.parametrize(

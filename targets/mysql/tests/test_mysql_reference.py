@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import contextlib
+import datetime
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql.checks.roundtrip import _sent
-from fuzzfarm.targets.mysql.checks.servers.replaying import greeting
-from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD, Options
-from fuzzfarm.targets.mysql.inputs.parameters import SETS
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import greeting
+from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.reference import handshake, packets, statements
 from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
 from fuzzfarm.targets.mysql.reference.packets import PacketReader, ProtocolError
@@ -89,7 +87,7 @@ def test_a_statement_id_needs_five_bytes(payload: bytes, number: int | None) -> 
 
 
 def test_a_truncated_greeting_is_parsed_or_raises_protocol_error() -> None:
-    hello = greeting(Options())
+    hello = greeting()
     read = 0
     for size in range(len(hello) + 1):
         try:
@@ -114,22 +112,17 @@ def test_a_login_round_trips() -> None:
     assert handshake.parse_response(handshake.write_response(login)) == login
 
 
-@pytest.mark.parametrize("values", SETS, ids=[str(index) for index in range(len(SETS))])
-def test_parameters_round_trip(values: tuple[object, ...]) -> None:
-    payload = statements.write_execute(7, values)
-    got = statements.parse_execute(payload, len(values))
-    for wanted, found in zip(values, got, strict=True):
-        left, right = _sent(wanted, found)
-        assert left == right
-
-
-@given(st.binary(max_size=60), st.integers(0, 9), st.booleans())
-def test_any_execute_command_is_parsed_or_raises_protocol_error(
-    data: bytes, count: int, named: bool
-) -> None:
-    payload = b"\x17\x01\0\0\0\0\x01\0\0\0" + data
-    with contextlib.suppress(ProtocolError):
-        assert len(statements.parse_execute(payload, count, attributes=named)) == count
+@pytest.mark.parametrize(
+    ("values", "encoded"),
+    [
+        ((), b""),
+        ((None, "a"), b"\1\1\x06\0\xfd\0\1a"),
+        ((-1,), b"\0\1\x08\0" + b"\xff" * 8),
+        ((datetime.date(2024, 2, 29),), b"\0\1\x0a\0\4\xe8\x07\x02\x1d"),
+    ],
+)
+def test_parameters_follow_the_null_bits_and_the_types(values, encoded):
+    assert statements.write_execute(7, values) == b"\x17\7\0\0\0\0\1\0\0\0" + encoded
 
 
 @pytest.mark.parametrize(

@@ -8,14 +8,13 @@ import pytest
 
 from fuzzfarm.targets.kit.feature_trials import Effort, FeatureTrials
 from fuzzfarm.targets.mysql import TARGET
-from fuzzfarm.targets.mysql.checks import classify, parts, rules
+from fuzzfarm.targets.mysql.checks import classify, packets, rules
 from fuzzfarm.targets.mysql.inputs import examples
 from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.interface import Trait
 from fuzzfarm.targets.mysql.subjects.code import adapt
 from fuzzfarm.targets.mysql.subjects.code_trials import TRIALS
 from fuzzfarm.targets.mysql.subjects.reference import reference
-from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse
 from fuzzfarm.targets.mysql.tests import test_mysql_own_code as samples
 from fuzzfarm.targets.tests import own_code
 from fuzzfarm.targets.toolkit import contracts, features
@@ -143,8 +142,8 @@ WRONG = [
 
 
 def test_the_cases_cover_all_rules():
-    table = own_code.rules_of("mysql")
-    assert {rule for rule, _, _ in WRONG} == set(table[: table.index(rules.STATEMENT_TYPES)])
+    of_clients = {rules.DOCUMENTED_ERRORS, rules.SECRETS}  # see test_mysql_hostile.py
+    assert {rule for rule, _, _ in WRONG} == set(own_code.rules_of("mysql")) - of_clients
 
 
 @pytest.mark.parametrize(("rule", "code", "declarations"), WRONG)
@@ -173,10 +172,18 @@ def test_a_wrong_part_is_found_although_some_cases_are_excused(rule, excuse, cod
     ("code", "expected"),
     [
         (Replies.read, {"rejects:low-number", "rejects:first-number", "empty-packets"}),
-        (Commands.read, {"rejects:high-number", "rejects:continuation-number"}),
-        (limited, {"max-payload-bytes", "bounded-memory"}),
+        pytest.param(
+            Commands.read,
+            {"rejects:high-number", "rejects:continuation-number"},
+            marks=pytest.mark.nightly,
+        ),
+        pytest.param(limited, {"max-payload-bytes", "bounded-memory"}, marks=pytest.mark.nightly),
         (router, {"reads:with", "locks", "sees-through:backslashes", "distinguishes:begin"}),
-        (wary_guard, {"non-reads:with", "distrusts:dash-comments", "multi-statements"}),
+        pytest.param(
+            wary_guard,
+            {"non-reads:with", "distrusts:dash-comments", "multi-statements"},
+            marks=pytest.mark.nightly,
+        ),
         (quoting_guard, {"reads:show", "ignores:names"}),
     ],
 )
@@ -189,7 +196,7 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
     saved = trying.adapted()
     assert contracts.learned().provides <= set(Trait)
     for data in own_code.inputs_of(job, 400):
-        parts.require(data, saved.parts)
+        packets.check(data, saved)
     for data in TRIALS.valid_inputs(saved, ()):
         TRIALS.send(saved, data)
 
@@ -244,13 +251,10 @@ def test_a_key_names_the_cause(code, text, key):
     assert caught.value.oracle == f"classify: {key}"
 
 
-def test_the_examples_pass_on_our_subjects():
-    ours, library = reference(), sqlparse()
+def test_the_examples_pass_on_the_reference():
+    subject = reference()
     for data in examples.examples("packets"):
-        parts.require(data, ours.parts)
-    for text in examples.statements():
-        classify.check(text.encode(), ours)
-        classify.check(text.encode(), library)
+        packets.check(data, subject)
 
 
 def objects_to_all(sql):

@@ -1,1 +1,1 @@
-"""The in-memory servers to which the checks connect a client."""
+"""The server's side of the protocol, which `hostile`, `mysql_proxy` and `sqlite_cluster` share."""

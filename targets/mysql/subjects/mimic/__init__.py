@@ -1,1 +1,0 @@
-"""Generates client traffic for MySQL servers written in Python."""
