@@ -6,11 +6,14 @@ from fuzzfarm.targets.mysql.checks import labels, reading, statement_ids
 from fuzzfarm.targets.mysql.inputs import framing, wide_statements
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
 from fuzzfarm.targets.mysql.inputs.framing import PREPARE, QUERY
-from fuzzfarm.targets.mysql.interface import Parts
+from fuzzfarm.targets.mysql.interface import CLIENT, Parts
+from fuzzfarm.targets.toolkit import remarks
 
 
 def check(data: bytes, parts: Parts) -> None:
     """Raise Violation if a part gives a wrong answer for an input."""
+    if parts.converse is not None:
+        remarks.untested(f'the subject is a client: declare shape = "{CLIENT}"')
     if parts.read_packets is not None:
         reading.require(data, parts)
     if parts.statement_id is None and parts.label is None:

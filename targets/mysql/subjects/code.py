@@ -1,7 +1,7 @@
 """The adapter of the user's code, which is selected as `mysql@MODULE:NAME`.
 
-Samples show whether the code is a packet reader, a statement-ID parser or a classifier. A client
-is declared as one.
+Samples show whether the code is a packet reader, a statement-ID parser, a classifier or a
+client.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import itertools
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kit import readers
+from fuzzfarm.targets.kit import binding, readers
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.sampling import Sampler, adapter
 from fuzzfarm.targets.mysql.checks.hostile import PASSWORD, Server
@@ -56,7 +56,9 @@ def _fitting(sampler: Sampler) -> Fitting:
     if shape := sampler.code.contract.shape:
         tasks = {"statement_id": _id_parsers, "classify": _classifiers, CLIENT: _clients}
         return tasks.get(shape.partition("(")[0], _readers)(sampler)
-    return itertools.chain(_readers(sampler), _id_parsers(sampler), _classifiers(sampler))
+    return itertools.chain(
+        _readers(sampler), _id_parsers(sampler), _classifiers(sampler), _clients(sampler)
+    )
 
 
 def _fits(values: Sequence[object]) -> bool:
@@ -129,11 +131,14 @@ def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> P
 
 
 def _clients(sampler: Sampler) -> Fitting:
-    """Yield the shape of a client if the code answers a greeting."""
+    """Yield the shape of a client if the code takes two arguments and answers a greeting."""
+    code = sampler.code
+    if len(binding.match(code.function, (), leading=int(code.is_method)).unknown) != 2:
+        return
     server = Server(bytes(Packet(0, greeting())))
-    sampler.sample(MemorySocket(server), PASSWORD, shape=CLIENT)
+    sampler.attempt(functools.partial(code, MemorySocket(server), PASSWORD), shape=CLIENT)
     if server.from_client:
-        yield CLIENT, lambda: Parts(converse=sampler.code, shape=Client(sampler.code))
+        yield CLIENT, lambda: Parts(converse=code, shape=Client(code))
 
 
 def _id_parsers(sampler: Sampler) -> Fitting:

@@ -8,7 +8,7 @@ import pytest
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.mysql import TARGET
-from fuzzfarm.targets.mysql.checks import hostile
+from fuzzfarm.targets.mysql.checks import hostile, packets
 from fuzzfarm.targets.mysql.checks.servers.well_behaved import column, eof, greeting, ok
 from fuzzfarm.targets.mysql.inputs.framing import Packet
 from fuzzfarm.targets.mysql.inputs.grammar import PRIVATE_FILE
@@ -16,6 +16,7 @@ from fuzzfarm.targets.mysql.subjects.code import adapt
 from fuzzfarm.targets.mysql.tests.test_mysql_own_code import from_stream
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import exports, findings, own_code
+from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLIENT = "shape=client"
@@ -96,6 +97,13 @@ def test_the_declared_shape_decides_the_checks():
     assert [job.check_name for job in own_code.jobs("mysql", from_stream)[0]] == ["packets"]
     with pytest.raises(FarmError, match='declare shape = "client"'):
         select([f"mysql:hostile@{__name__}:careful"], discover(names=["mysql"]))
+
+
+def test_an_undeclared_client_is_recognized_and_asked_for_its_shape(monkeypatch):
+    reasons = []
+    monkeypatch.setattr(remarks, "untested", reasons.append)
+    packets.check(b"", own_code.jobs("mysql", careful)[1])
+    assert reasons == ['the subject is a client: declare shape = "client"']
 
 
 @pytest.mark.parametrize(
