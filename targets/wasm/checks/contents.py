@@ -12,13 +12,13 @@ from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.wasm.checks import rules
 from fuzzfarm.targets.wasm.checks.expectations import Distinguishes, Exposes
 from fuzzfarm.targets.wasm.inputs.planted import Planted, Value
-from fuzzfarm.targets.wasm.interface import Content, ModuleReader
+from fuzzfarm.targets.wasm.interface import Content, ModuleLoader
 
 _NUMBER: Final = re.compile(r"(?<![\w.])-?\d[\w.]*")
 _PUNCTUATION: Final = re.compile(r"[\s.:/$<>'\"]")
 
 
-def require_exposed(case: Planted, subject: ModuleReader) -> None:
+def require_exposed(case: Planted, subject: ModuleLoader) -> None:
     """Raise Violation unless each value occurs, and more often than for a module without it."""
     content, *others = subject.contents((case.data, *case.others))
     if content is None:
@@ -36,7 +36,7 @@ def require_exposed(case: Planted, subject: ModuleReader) -> None:
                 )
 
 
-def require_distinguished(case: Planted, subject: ModuleReader) -> None:
+def require_distinguished(case: Planted, subject: ModuleLoader) -> None:
     """Raise Violation if a module with another meaning gives the same result."""
     content, *others, again = subject.contents((case.data, *case.others, case.data))
     if content is None or all(other is None for other in others):

@@ -31,14 +31,6 @@ class Respelled(Owed):
 
 
 @dataclasses.dataclass(frozen=True)
-class Agree(Owed):
-    """Two ways of loading that must give the same verdict."""
-
-    first: str
-    second: str
-
-
-@dataclasses.dataclass(frozen=True)
 class Exposes(Owed):
     """A value that the result for an example must show more often than `by_chance` times."""
 
@@ -60,11 +52,3 @@ class Ends(Owed):
     """The number of items that a loader's iterator must not reach."""
 
     most: int
-
-
-@dataclasses.dataclass(frozen=True)
-class Unboxed(Owed):
-    """A host action that must return a plain value, or None for null."""
-
-    method: str
-    is_null: bool

@@ -1,21 +1,19 @@
 """The `load` check: a loader accepts and rejects modules as far as it promises to.
 
-The reference validator decides validity. If it has no verdict, the ways of loading must still agree
-and raise only documented errors.
+The reference validator decides validity. If it has no verdict, the loader still must not crash.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
-from typing import Final, cast
+from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.contracts import learned
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import contents, rules, spellings
-from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, RejectsFlaw
+from fuzzfarm.targets.wasm.checks.expectations import Accepts, RejectsFlaw
 from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.inputs.planted import planted
@@ -26,7 +24,6 @@ from fuzzfarm.targets.wasm.interface import (
     SECTIONS,
     Features,
     ModuleLoader,
-    ModuleReader,
 )
 from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode
 from fuzzfarm.targets.wasm.reference.reader import Reader
@@ -52,22 +49,14 @@ def verdict(data: bytes) -> Checked | str | None:
 
 
 def check(data: bytes, subject: ModuleLoader) -> None:
-    """Raise Violation for a wrong verdict or a broken contract. Undocumented errors propagate."""
+    """Raise Violation for a wrong verdict or a broken promise. Accidental errors propagate."""
     if isinstance(subject, OwnRuntime):  # its source has not shown that
         raise FarmError(f'{subject.code.name} runs modules: declare shape = "{learned().shape}"')
     expected = verdict(data)
-    if (require_contract := getattr(subject, "require_contract", None)) is not None:
-        require_contract(data, expected)
-        return
-    if subject.has_policy:  # its notes of rejections would otherwise replace the input
-        note("sent", data)
-    found = subject.verdicts(data)
-    is_accepted = next(iter(found.values()))
-    _require_agreement(found)
+    note("sent", data)  # the notes of rejections would otherwise replace the input
+    is_accepted = subject.accepts(data)
     if isinstance(expected, Checked):
         _require_accepted(data, expected, subject, is_accepted=is_accepted)
-    elif expected is None:
-        _require_agreement(subject.proposed(data))
     flaw = broken_rule(data, expected, subject.declared)
     if flaw:
         is_in_header = bool(broken_rule(data, expected, Features()))
@@ -91,12 +80,11 @@ def check(data: bytes, subject: ModuleLoader) -> None:
 
 def _require_contents(data: bytes, subject: ModuleLoader) -> None:
     declared = subject.declared
-    reader = cast("ModuleReader", subject)
     for case in planted()[data]:
         if case.word in declared.exposes:
-            contents.require_exposed(case, reader)
+            contents.require_exposed(case, subject)
         elif case.word in declared.distinguishes:
-            contents.require_distinguished(case, reader)
+            contents.require_distinguished(case, subject)
 
 
 def _require_accepted(
@@ -104,9 +92,9 @@ def _require_accepted(
 ) -> None:
     accepts = subject.declared.accepts
     is_promised = MVP in accepts and valid.features <= set(accepts)
-    if subject.has_policy and data != HEADER:  # accepting only the empty module shows nothing
+    if data != HEADER:  # accepting only the empty module shows nothing
         rules.count_valid_module(is_accepted=is_accepted)
-    if is_promised and (not subject.has_policy or is_modest(valid, len(data), subject.declared)):
+    if is_promised and is_modest(valid, len(data), subject.declared):
         proposals = tuple(f"accepts:{name}" for name in valid.features)
         with dataclasses.replace(rules.ACCEPTS, needs=(*rules.ACCEPTS.needs, *proposals)):
             if not is_accepted:
@@ -117,8 +105,6 @@ def _require_accepted(
                     check="load",
                     owed=Accepts(valid.features),
                 )
-    if not subject.has_policy:
-        return
     if data in planted():  # a bug with spellings would hide what these modules test
         _require_contents(data, subject)
     elif is_accepted:
@@ -174,15 +160,3 @@ def _framing_error(data: bytes) -> str:
             return "section out of order"
         last = ORDER[id_]
     return ""
-
-
-def _require_agreement(found: Mapping[str, bool]) -> None:
-    first = next(iter(found.values()))
-    for way, accepted in found.items():
-        if accepted != first:
-            raise Violation(
-                f"{next(iter(found))} and {way} disagree",
-                str(found),
-                check="load",
-                owed=Agree(next(iter(found)), way),
-            )

@@ -1,4 +1,4 @@
-"""The rules for every loader of modules, and for the user's runtime."""
+"""The rules for loaders and runtimes."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ TIME_LIMIT: Final = Rule(
 )
 MEMORY_LIMIT: Final = Rule(
     "memory-limit",
-    "A runtime gives a module no more memory than its limit.",
+    "A runtime gives a module no more memory than its limit, or than the module's own maximum.",
     _INTERFACE,
     Severity.RESOURCES,
 )

@@ -1,4 +1,4 @@
-"""The check `limits` on the user's runtime, which shows only whether a module has succeeded.
+"""The check `limits`, for a runtime that shows only whether a module has succeeded.
 
 Each function of the input therefore gets an entry point that traps, unless the memory has grown
 beyond its limit. A correct runtime fails on all of these modules, and in time.
@@ -20,8 +20,7 @@ from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.checks.rules import MEMORY_LIMIT, RECOVERS, REPORTS_TRAPS, TIME_LIMIT
 from fuzzfarm.targets.wasm.inputs.module import FUNCTION, PAGE_BYTES, Module
 from fuzzfarm.targets.wasm.inputs.module_plan import CONST, Code
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.flat_code import BR_IF, END
+from fuzzfarm.targets.wasm.inputs.opcodes import BR_IF, CODES, END
 from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.conventions import TRAP
 from fuzzfarm.targets.wasm.subjects.runtime import (
@@ -60,6 +59,12 @@ class Probe(NamedTuple):
     def stage(self) -> str:
         """The phrase for the time at which the module misbehaves."""
         return "in a call" if self.code else "at its start"
+
+    @property
+    def most_pages(self) -> int:
+        """The size that the memory must not exceed: the limit, or the module's own maximum."""
+        maximums = [memory.maximum for memory in self.module.memories if memory.maximum is not None]
+        return min([PAGES, *maximums])
 
 
 def trap_unless_larger(pages: int) -> Code:
@@ -111,7 +116,7 @@ def probes(data: bytes) -> Iterator[Probe]:
 
 def run_of(probe: Probe, runtime: OwnRuntime) -> Run:
     """Return the arguments with which a probe succeeds only if it has too much memory."""
-    code = [*probe.code, *trap_unless_larger(PAGES)]
+    code = [*probe.code, *trap_unless_larger(probe.most_pages)]
     opcodes = {opcode for body in probe.module.bodies for opcode, *_ in body.code}
     # On a busy machine, a short time would end a module before it has reached its memory limit.
     milliseconds = runtime.short_ms if opcodes & _REPEATING else AMPLE_MS
@@ -128,6 +133,9 @@ def _require_failure(probe: Probe, runtime: OwnRuntime) -> Run:
         expected = "an error, as the entry point ends with a trap"
         raise _broken(REPORTS_TRAPS, "a module that cannot finish counts as a success", expected)
     attempts.record((run,))
+    if probe.most_pages < PAGES:
+        expected = f"an error, as the module declares at most {probe.most_pages} pages"
+        raise _broken(MEMORY_LIMIT, "a memory grows beyond its declared maximum", expected)
     summary = f"a module gets more memory than its limit {probe.stage}"
     raise _broken(MEMORY_LIMIT, summary, _WITHIN_MEMORY)
 

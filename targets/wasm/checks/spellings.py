@@ -28,7 +28,7 @@ def require_still_accepted(data: bytes, subject: ModuleLoader) -> None:
             continue
         note(f"sent with {change}", same)
         with rules.SPELLINGS:
-            if not _accepts(subject, same):
+            if not subject.accepts(same):
                 raise Violation(
                     f"rejects a valid module only with {change}",
                     check="load",
@@ -47,24 +47,20 @@ def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
         return
     if 0 < subject.declared.max_bytes < len(data):
         rules.SPELLINGS.excuse("too-large")
-    elif not all(_accepts(subject, WITH_SECTION[id_]) for id_ in empty):
+    elif not all(subject.accepts(WITH_SECTION[id_]) for id_ in empty):
         # A loader's policy may forbid a kind of section, whether or not that has entries.
         rules.SPELLINGS.excuse("forbidden-section")
     # Joining also removes the padding of sizes, which may have been the reason.
-    elif joined(parts) == data or not _accepts(subject, joined(parts)):
+    elif joined(parts) == data or not subject.accepts(joined(parts)):
         same = joined((id_, content) for id_, content in parts if id_ not in empty)
         note("sent without empty sections", same)
         with rules.SPELLINGS:
-            if _accepts(subject, same):
+            if subject.accepts(same):
                 raise Violation(
                     f"rejects a valid module only with {EMPTY}",
                     check="load",
                     owed=Respelled(data, EMPTY),
                 )
-
-
-def _accepts(subject: ModuleLoader, data: bytes) -> bool:
-    return all(subject.verdicts(data).values())
 
 
 def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:

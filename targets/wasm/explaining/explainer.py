@@ -11,14 +11,12 @@ from fuzzfarm.targets.toolkit.explanations import (
     FailedCase,
     InputClass,
 )
-from fuzzfarm.targets.wasm.checks import engine_rules
 from fuzzfarm.targets.wasm.checks.expectations import RejectsFlaw
 from fuzzfarm.targets.wasm.checks.load import is_modest, verdict
-from fuzzfarm.targets.wasm.explaining import engines, loader, runtime
+from fuzzfarm.targets.wasm.explaining import loader, runtime
 from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import Features
 from fuzzfarm.targets.wasm.reference.validator import Checked
-from fuzzfarm.targets.wasm.subjects.code import OwnLoader
 from fuzzfarm.targets.wasm.subjects.runtime import OwnRuntime
 
 _USUAL: Final = Features(max_bytes=64 * 1024)
@@ -29,7 +27,6 @@ def assess(failed: FailedCase) -> Assessment:
     if isinstance(failed.subject, OwnRuntime):  # hostile modules are what its limits are for
         return Assessment(InputClass.VALID)
     found = verdict(failed.data)
-    violation = failed.violation
     input_class = InputClass.MALFORMED
     if isinstance(found, Checked):
         # The examples have large limits only to test the reading of numbers.
@@ -37,21 +34,15 @@ def assess(failed: FailedCase) -> Assessment:
         input_class = InputClass.VALID if is_usual else InputClass.EXTREME
     if isinstance(failed.owed, RejectsFlaw):  # a second flaw would let the wrong fix pass the test
         return Assessment(input_class, is_convincing=failed.owed.flaw == found)
-    if violation is None or violation.broken is not None:
-        return Assessment(input_class)
-    return Assessment(input_class, engine_rules.OF_CHECKS[failed.check])
+    return Assessment(input_class)
 
 
 def explain(failed: FailedCase) -> Explanation | None:
-    """Return the calls that have failed, or None for the reference."""
+    """Return the calls that have failed."""
     subject = failed.subject
-    if isinstance(subject, OwnLoader):
-        return loader.explain(failed, subject)
     if isinstance(subject, OwnRuntime):
         return runtime.explain(failed, subject)
-    if subject.name in (engines.WASMTIME, engines.PYWASM):
-        return engines.explain(failed, subject)
-    return None
+    return loader.explain(failed, subject)
 
 
 EXPLAINER: Final = Explainer(assess, explain, loader.explain_sample)

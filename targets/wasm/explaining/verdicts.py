@@ -1,4 +1,4 @@
-"""Shrinks the modules on which a loader or an engine gives the wrong verdict."""
+"""Shrinks the modules on which a loader gives the wrong verdict."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def rejection_of(data: bytes, flaw: str) -> str:
 def answer(subject: ModuleLoader, data: bytes) -> bool | None:
     """Return whether the subject accepts a module, or None if it has met another bug."""
     try:
-        return all(subject.verdicts(data).values())
+        return subject.accepts(data)
     except Exception:  # any error of the subject is an outcome
         return None
 

@@ -49,10 +49,7 @@ BITS: Final = {"i": 32, "I": 64, "f": 32, "F": 64, "V": 128}
 
 
 def value(draw: Draw, letter: str) -> Any:
-    """Generate a value in the interpreter's representation.
-
-    References are null or small numbers.
-    """
+    """Generate the bits of a value. References are null or small numbers."""
     if letter == "r":
         return None
     if letter == "x":

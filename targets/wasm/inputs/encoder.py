@@ -25,7 +25,6 @@ from fuzzfarm.targets.wasm.inputs.module import (
     Table,
 )
 from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS
-from fuzzfarm.targets.wasm.reference.numeric import as_signed
 
 END: Final = b"\x0b"
 Pad = Callable[[], int]
@@ -193,7 +192,7 @@ class ModuleWriter:
         if kind in _SIZES:
             bits = _SIZES[kind]
             if kind[0] == "i":
-                return head + self.signed(as_signed(found, bits), bits)
+                return head + self.signed(_as_signed(found, bits), bits)
             # The bits wrap around, because a mutation may have added to the largest pattern.
             return head + (int(found) % (1 << bits)).to_bytes(bits // 8, "little")
         return head + self._immediate(kind, instruction)
@@ -227,3 +226,8 @@ _INDICES: Final = frozenset(
      "tables", "memarg")
 )  # fmt: skip
 _SIZES: Final = {"i32": 32, "i64": 64, "f32": 32, "f64": 64, "v128": 128}
+
+
+def _as_signed(value: int, bits: int) -> int:
+    """Interpret `value` as a signed two's complement number."""
+    return value - (1 << bits) if value >> (bits - 1) else value

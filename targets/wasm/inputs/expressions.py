@@ -17,6 +17,7 @@ from fuzzfarm.targets.wasm.inputs.module_plan import (
     GET,
     GLOBAL_GET,
     GLOBAL_SET,
+    HOST,
     SELECT,
     SELECT_TYPED,
     SET,
@@ -24,17 +25,19 @@ from fuzzfarm.targets.wasm.inputs.module_plan import (
     Code,
     Plan,
 )
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES, LANES, OPERATIONS, Operation
-from fuzzfarm.targets.wasm.interface import HOST, REFUSED_LEVEL
-from fuzzfarm.targets.wasm.reference.flat_code import (
+from fuzzfarm.targets.wasm.inputs.opcodes import (
     BLOCK,
     BR,
     BR_IF,
     BR_TABLE,
+    CODES,
     ELSE,
     END,
     IF,
+    LANES,
     LOOP,
+    OPERATIONS,
+    Operation,
 )
 
 _LOGGED: Final = HOST["env", "log"]
@@ -344,10 +347,10 @@ class Expressions(abc.ABC):
         return [(SET, at), *([(DROP,)] * below), (GET, at)]
 
     def passed(self, at: int, depth: int) -> Code:
-        """Generate the arguments of a call. The host's `log` gets both valid and invalid levels."""
+        """Generate the arguments of a call. The host's `log` often gets an extreme level."""
         found = self.plan.functions[at]
         if at < self.plan.imported and found == _LOGGED and self.draw.chance(0.6):
-            level = self.draw.choice((0, REFUSED_LEVEL))
+            level = self.draw.choice((0, 1 << 31))
             return [(CONST["i"], value) for value in (level, 1, 2)]
         return self.arguments(found, depth)
 

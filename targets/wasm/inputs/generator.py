@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import random
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.inputs import constants, interacting_functions
 from fuzzfarm.targets.wasm.inputs.encoder import encode
@@ -28,10 +26,9 @@ from fuzzfarm.targets.wasm.inputs.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.inputs.module_plan import CONST, Code, InstructionSets, Plan
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST, HOST, Code, InstructionSets, Plan
 from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS, PLAIN
 from fuzzfarm.targets.wasm.inputs.statements import Maker
-from fuzzfarm.targets.wasm.interface import HOST
 
 END: Final[Instruction] = (0x0B,)
 MAX_LEFT: Final = 60
@@ -62,14 +59,6 @@ def build(draw: Draw) -> bytes:
     if draw.chance(0.15):
         return encode(module, lambda: draw.integer(1, 9) if draw.chance(0.25) else 0)
     return encode(module)
-
-
-def embedded(draw: Draw) -> bytes:
-    """Generate a valid module that exports most of its definitions to the host."""
-    features = InstructionSets(references=True, mvp=False, tail_call=draw.chance(0.3))
-    if draw.chance(0.4):
-        return encode(interplay(draw, features))
-    return encode(program(draw, features, hosted=0.5))
 
 
 def _simple_types(draw: Draw, features: InstructionSets) -> str:
@@ -150,10 +139,10 @@ def interplay(draw: Draw, features: InstructionSets) -> Module:
     return module
 
 
-def program(draw: Draw, features: InstructionSets, hosted: float | None = None) -> Module:
-    """Generate a general module. `hosted` is the probability of importing each host function."""
+def program(draw: Draw, features: InstructionSets) -> Module:
+    """Generate a general module."""
     module = Module()
-    _imports(draw, module, features, hosted)
+    _imports(draw, module, features, draw.choice((0.0, 0.1, 0.1, 0.6)))
     _definitions(draw, module, features)
     letters = "iIfF" + ("V" if features.simd else "")
     for _ in range(draw.integer(0, 2)):
@@ -215,8 +204,7 @@ def _plan(module: Module, features: InstructionSets) -> Plan:
     )  # fmt: skip
 
 
-def _imports(draw: Draw, module: Module, features: InstructionSets, hosted: float | None) -> None:
-    share = draw.choice((0.0, 0.1, 0.1, 0.6)) if hosted is None else hosted
+def _imports(draw: Draw, module: Module, features: InstructionSets, share: float) -> None:
     for (where, name), signature in HOST.items():
         modern = len(signature.results) > 1 or "x" in signature.params
         if draw.chance(share) and (features.references or not modern):
@@ -298,7 +286,7 @@ def _add_element(draw: Draw, module: Module, flag: int, letter: str) -> None:
 
 
 def _exports(draw: Draw, module: Module) -> None:
-    """Export the memory, globals and tables, and sometimes the loader's `handler` function."""
+    """Export the memory, globals and tables, and sometimes a function as `handler`."""
     if module.memories and draw.chance(0.8):
         module.exports.append(Export("memory", MEMORY, 0))
     for at in range(len(module.globals)):
@@ -310,8 +298,3 @@ def _exports(draw: Draw, module: Module) -> None:
     functions = [item for item in module.exports if item.kind == FUNCTION]
     if functions and draw.chance(0.2):
         module.exports.append(Export("handler", FUNCTION, draw.choice(functions).index))
-
-
-def generate(rng: random.Random) -> bytes:
-    """Generate a valid module from a random number generator."""
-    return build(drawing.from_random(rng))

@@ -50,26 +50,13 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     return made[:max_size]
 
 
-def mutate_embedded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Mutate like `mutate`, but favor new modules with many exports."""
-    draw = drawing.from_random(random)
-    made = generator.embedded(draw) if draw.chance(0.7) else _mutated(data, draw)
-    return made if len(made) <= max_size else made[:max_size]
-
-
-def mutate_hostile(data: bytes, max_size: int, random: randomness.Random) -> bytes:
-    """Mutate like `mutate`, but favor new modules that exceed resource limits."""
-    draw = drawing.from_random(random)
-    made = hostile.build(draw) if draw.chance(0.5) else _mutated(data, draw)
-    return made if len(made) <= max_size else made[:max_size]
-
-
 def mutate_single(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     """Return a new module that exceeds one limit, or now and then any other hostile one."""
     draw = drawing.from_random(random)
-    if draw.chance(0.1):
-        return mutate_hostile(data, max_size, random)
-    return hostile.build_single(draw)[:max_size]
+    if draw.chance(0.9):
+        return hostile.build_single(draw)[:max_size]
+    made = hostile.build(draw) if draw.chance(0.5) else _mutated(data, draw)
+    return made[:max_size]
 
 
 def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
@@ -274,11 +261,7 @@ def _loaded(draw: Draw) -> bytes:
 
 GRAMMAR: Final = Grammar(generator.build, tokens=tokens, change=mutate)
 """The grammar of valid modules."""
-EMBEDDED: Final = Grammar(generator.embedded, tokens=tokens, change=mutate_embedded)
-"""The grammar of modules with many exports."""
-HOSTILE: Final = Grammar(hostile.build, tokens=tokens, change=mutate_hostile)
-"""The grammar of modules that exceed resource limits."""
 SINGLE_MINDED: Final = Grammar(hostile.build_single, tokens=tokens, change=mutate_single)
-"""The grammar of such modules that exceed only one limit."""
+"""The grammar of modules that each exceed one resource limit."""
 LOADED: Final = Grammar(_loaded, tokens=tokens, change=mutate_loaded)
 """The grammar of modules of which half contain one error."""

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import random
 from typing import Final
 
-from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.inputs.encoder import encode
 from fuzzfarm.targets.wasm.inputs.module import (
@@ -22,8 +20,7 @@ from fuzzfarm.targets.wasm.inputs.module import (
     Table,
 )
 from fuzzfarm.targets.wasm.inputs.module_plan import CONST, GET, SET, Code
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.flat_code import BR, BR_IF, END, LOOP
+from fuzzfarm.targets.wasm.inputs.opcodes import BR, BR_IF, CODES, END, LOOP
 
 INT: Final = CONST["i"]
 GROW: Final[Instruction] = (CODES["memory.grow"],)
@@ -63,7 +60,12 @@ def build_single(draw: Draw, *, may_be_slow: bool = True) -> bytes:
     signature, code = kind(draw, 0)
     module = Module(types=[Signature(), Signature("", "i"), Signature("i", "i")])
     del module.types[signature + 1 :]
-    module.memories.append(Limits(draw.choice(PAGES[:8]) if draw.chance(0.1) else 1))
+    pages = draw.choice(PAGES[:8]) if draw.chance(0.1) else 1
+    memory = Limits(pages)
+    if kind in (_grow, _grow_much) and draw.chance(0.3):
+        maximum = draw.integer(0, 3)
+        memory = Limits(draw.integer(0, maximum), maximum)
+    module.memories.append(memory)
     opcodes = {opcode for opcode, *_ in code}
     if opcodes & {CODES["table.grow"], CODES["table.size"], CODES["call_indirect"]}:
         module.tables.append(Table("r", Limits(1)))
@@ -132,8 +134,3 @@ def _sizes(_draw: Draw, _index: int) -> tuple[int, Code]:
 _KINDS: Final = (_spin, _count, _recurse, _tail, _grow, _grow, _grow_much, _grow_table, _touch,
                  _sizes)  # fmt: skip
 _SLOW: Final = (_spin, _count, _recurse, _tail, _grow_much, _grow_table)
-
-
-def generate(rng: random.Random) -> bytes:
-    """Generate a resource-hungry module from a random number generator."""
-    return build(drawing.from_random(rng))

@@ -16,6 +16,15 @@ CONST: Final = {
 GET, SET, TEE, GLOBAL_GET, GLOBAL_SET = 0x20, 0x21, 0x22, 0x23, 0x24
 CALL, CALL_INDIRECT, DROP, SELECT, SELECT_TYPED = 0x10, 0x11, 0x1A, 0x1B, 0x1C
 TAIL_CALL: Final = 0x12
+HOST: Final = {
+    ("env", "log"): Signature("iii", ""),
+    ("env", "db_query"): Signature("ii", "i"),
+    ("env", "env"): Signature("ii", "i"),
+    ("env", "http_fetch"): Signature("IF", "I"),
+    ("env", "turn"): Signature("iIfF", "FfIi"),
+    ("env", "keep"): Signature("x", "x"),
+}
+"""The functions that generated modules import."""
 
 
 def _by_result(operations: tuple[Operation, ...]) -> dict[str, tuple[Operation, ...]]:

@@ -7,6 +7,8 @@ from typing import Final
 
 PREFIX: Final = 0xFC0000
 SIMD: Final = 0xFD0000
+UNREACHABLE, BLOCK, LOOP, IF, ELSE, END = 0x00, 0x02, 0x03, 0x04, 0x05, 0x0B
+BR, BR_IF, BR_TABLE, RETURN = 0x0C, 0x0D, 0x0E, 0x0F
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -17,14 +17,15 @@ from fuzzfarm.targets.wasm.inputs.module_plan import (
     TEE,
     Code,
 )
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS
-from fuzzfarm.targets.wasm.reference.flat_code import (
+from fuzzfarm.targets.wasm.inputs.opcodes import (
     BLOCK,
     BR_IF,
+    CODES,
     ELSE,
     END,
     IF,
     LOOP,
+    OPERATIONS,
     RETURN,
     UNREACHABLE,
 )

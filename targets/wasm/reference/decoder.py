@@ -48,36 +48,36 @@ def sections(data: bytes) -> list[tuple[int, bytes]]:
     return found
 
 
-def decode(data: bytes, lenient: str = "") -> Module:
+def decode(data: bytes, fault: str = "") -> Module:
     """Decode a module. Raise Invalid if it is malformed, or Unsupported for an unknown feature.
 
-    For injected bugs, `lenient` names one rule to skip: `leb`, `trailing` or `order`.
+    `fault` is the name of an injected bug, which skips one rule.
     """
     if data[:8] != HEADER:
         if data[:4] == HEADER[:4] and len(data) >= 8:
             raise Invalid("unknown binary version")
         raise Invalid("magic header not detected")
     module = Module()
-    reader = Reader(data, 8, lenient=lenient)
+    reader = Reader(data, 8, fault=fault)
     last = -1
     while reader.at < reader.end:
         id_ = reader.byte()
         size = reader.u32()
         if size > reader.end - reader.at:
-            if lenient == "trailing":
+            if fault == "trailing-bytes":
                 break
             raise Invalid("section is longer than the module")
-        body = Reader(data, reader.at, reader.at + size, lenient)
+        body = Reader(data, reader.at, reader.at + size, fault)
         reader.at += size
         if id_:
             rank = ORDER.get(id_, -1)
             if rank < 0:
                 raise Invalid("malformed section id")
-            if rank <= last and lenient != "order":
+            if rank <= last and fault != "section-order":
                 raise Invalid("section out of order")
             last = rank
         _section(module, id_, body)
-        if body.at != body.end and lenient != "trailing":
+        if body.at != body.end and fault != "trailing-bytes":
             raise Invalid("section size mismatch")
     _require_counts(module)
     return module
@@ -184,7 +184,7 @@ def _body(reader: Reader) -> Body:
     if size > reader.end - reader.at:
         raise Invalid("unexpected end")
     end = reader.at + size
-    inner = Reader(reader.data, reader.at, end, reader.lenient)
+    inner = Reader(reader.data, reader.at, end, reader.fault)
     runs = []
     total = 0
     for _ in range(inner.u32()):

@@ -30,16 +30,16 @@ MAX_NAME_BYTES: Final = 100_000
 class Reader:
     """A cursor over `data[at:end]`, whose methods raise Invalid for malformed bytes.
 
-    `lenient` names a rule to skip. Only injected bugs set it.
+    `fault` is the name of an injected bug.
     """
 
-    __slots__ = ("at", "data", "end", "lenient", "pads_table_index")
+    __slots__ = ("at", "data", "end", "fault", "pads_table_index")
 
-    def __init__(self, data: bytes, at: int = 0, end: int | None = None, lenient: str = "") -> None:
+    def __init__(self, data: bytes, at: int = 0, end: int | None = None, fault: str = "") -> None:
         self.data = data
         self.at = at
         self.end = len(data) if end is None else end
-        self.lenient = lenient
+        self.fault = fault
         self.pads_table_index = False
 
     def byte(self) -> int:
@@ -88,9 +88,9 @@ class Reader:
             if byte < 0x80:
                 break
             shift += 7
-            if shift >= bits and self.lenient != "leb":
+            if shift >= bits and self.fault != "leb-overlong":
                 raise Invalid("integer representation too long")
-        if value >> bits and self.lenient != "leb":
+        if value >> bits and self.fault != "leb-overlong":
             raise Invalid("integer too large")
         return value & ((1 << bits) - 1)
 

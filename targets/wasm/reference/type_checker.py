@@ -1,34 +1,50 @@
-"""Type-checks a function body instruction by instruction, and resolves its branches."""
+"""Type-checks a function body instruction by instruction."""
 
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.targets.wasm.inputs.module import (
     REFERENCES,
     Body,
+    GlobalType,
     Instruction,
     Invalid,
     Signature,
+    Table,
 )
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES, LANES, OPERATIONS
-from fuzzfarm.targets.wasm.reference.flat_code import (
+from fuzzfarm.targets.wasm.inputs.opcodes import (
     BLOCK,
     BR,
     BR_IF,
     BR_TABLE,
+    CODES,
     ELSE,
     END,
     IF,
-    JUMP,
+    LANES,
     LOOP,
+    OPERATIONS,
     RETURN,
     UNREACHABLE,
-    Context,
-    Flat,
-    Label,
 )
+
+
+@dataclasses.dataclass(slots=True)
+class Context:
+    """The definitions that the instructions of a body may refer to."""
+
+    types: list[Signature]
+    functions: list[Signature]
+    tables: list[Table]
+    memories: int
+    globals: list[GlobalType]
+    elements: list[str]
+    data_count: int | None
+    declared: frozenset[int] = frozenset()
+    mixes_labels: bool = False
+    """Whether the labels of some `br_table` differ in their types, which version 1 forbids."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -37,36 +53,31 @@ class _Frame:
     params: str
     results: str
     height: int
-    label: Label
-    otherwise: Label
     unreachable: bool = False
 
     def label_types(self) -> str:
         return self.params if self.opcode == LOOP else self.results
 
 
-def body(context: Context, signature: Signature, found: Body) -> Flat:
-    """Return the body with its branches resolved. Raise Invalid if it does not type-check."""
+def check_body(context: Context, signature: Signature, found: Body) -> None:
+    """Raise Invalid if a body does not type-check."""
     locals_ = "".join(letter * count for count, letter in found.locals)
     typer = _Typer(context, signature, signature.params + locals_)
     for instruction in found.code:
         typer.step(instruction)
-    return Flat(signature, locals_, tuple(typer.code), typer.mixes_labels)
 
 
 class _Typer:
-    """The operand and control stacks of the validation algorithm, and the flat code so far."""
+    """The operand and control stacks of the validation algorithm."""
 
-    __slots__ = ("code", "context", "frames", "locals", "mixes_labels", "results", "stack")
+    __slots__ = ("context", "frames", "locals", "results", "stack")
 
     def __init__(self, context: Context, signature: Signature, locals_: str) -> None:
         self.context = context
         self.locals = locals_
         self.results = signature.results
         self.stack: list[str] = []
-        self.code: list[tuple[Any, ...]] = []
         self.frames: list[_Frame] = []
-        self.mixes_labels = False
         self.open(BLOCK, "", signature.results)
 
     def step(self, instruction: Instruction) -> None:
@@ -90,7 +101,6 @@ class _Typer:
             else:
                 self.pops(params, operation.name)
         stack.extend(operation.results)
-        self.code.append(instruction)
 
     def require_immediates(self, kind: str, instruction: Instruction, width: int) -> None:
         """Validate the indexes and alignment of an instruction whose types are fixed."""
@@ -164,10 +174,7 @@ class _Typer:
 
     def open(self, opcode: int, params: str, results: str) -> None:
         """Enter a block whose parameters have already been popped."""
-        height = len(self.stack)
-        arity = len(params) if opcode == LOOP else len(results)
-        label = [len(self.code), arity, height]
-        self.frames.append(_Frame(opcode, params, results, height, label, [0, 0, 0]))
+        self.frames.append(_Frame(opcode, params, results, len(self.stack)))
         self.stack.extend(params)
 
     def close(self) -> _Frame:
@@ -201,8 +208,7 @@ class _Typer:
         return signature.params, signature.results
 
 
-def _unreachable(typer: _Typer, instruction: Instruction) -> None:
-    typer.code.append(instruction)
+def _unreachable(typer: _Typer, _instruction: Instruction) -> None:
     typer.cut()
 
 
@@ -217,39 +223,25 @@ def _block(typer: _Typer, instruction: Instruction) -> None:
         typer.pop("i", "if")
     typer.pops(params, "parameters of a block")
     typer.open(code, params, results)
-    if code == IF:
-        typer.code.append((IF, typer.frames[-1].otherwise))
 
 
 def _else(typer: _Typer, _instruction: Instruction) -> None:
     frame = typer.close()
     if frame.opcode != IF:
         raise Invalid("else without if")
-    typer.code.append((JUMP, frame.label))
-    frame.otherwise[0] = len(typer.code)
-    typer.frames.append(
-        _Frame(ELSE, frame.params, frame.results, frame.height, frame.label, [0, 0, 0])
-    )
-    typer.stack.extend(frame.params)
+    typer.open(ELSE, frame.params, frame.results)
 
 
 def _end(typer: _Typer, _instruction: Instruction) -> None:
     frame = typer.close()
-    if frame.opcode == IF:
-        if frame.params != frame.results:
-            raise Invalid("type mismatch: if without else")
-        frame.otherwise[0] = len(typer.code)
-    if frame.opcode != LOOP:
-        frame.label[0] = len(typer.code)
+    if frame.opcode == IF and frame.params != frame.results:
+        raise Invalid("type mismatch: if without else")
     typer.stack.extend(frame.results)
-    if not typer.frames:
-        typer.code.append((RETURN,))
 
 
 def _br(typer: _Typer, instruction: Instruction) -> None:
     frame = typer.frame(instruction[1])
     typer.pops(frame.label_types(), "br")
-    typer.code.append((BR, frame.label))
     typer.cut()
 
 
@@ -259,7 +251,6 @@ def _br_if(typer: _Typer, instruction: Instruction) -> None:
     types = frame.label_types()
     typer.pops(types, "br_if")
     typer.stack.extend(types)
-    typer.code.append((BR_IF, frame.label))
 
 
 def _br_table(typer: _Typer, instruction: Instruction) -> None:
@@ -270,18 +261,15 @@ def _br_table(typer: _Typer, instruction: Instruction) -> None:
         types = typer.frame(depth).label_types()
         if len(types) != arity:
             raise Invalid("type mismatch: br_table")
-        typer.mixes_labels |= types != default.label_types()
+        typer.context.mixes_labels |= types != default.label_types()
         have = [typer.pop(letter, "br_table") for letter in reversed(types)]
         typer.stack.extend(reversed(have))
     typer.pops(default.label_types(), "br_table")
-    labels = [typer.frame(depth).label for depth in instruction[1]]
-    typer.code.append((BR_TABLE, [*labels, default.label]))
     typer.cut()
 
 
-def _return(typer: _Typer, instruction: Instruction) -> None:
+def _return(typer: _Typer, _instruction: Instruction) -> None:
     typer.pops(typer.results, "return")
-    typer.code.append(instruction)
     typer.cut()
 
 
@@ -298,7 +286,6 @@ def _call(typer: _Typer, instruction: Instruction) -> None:
         if index >= len(typer.context.functions):
             raise Invalid("unknown function")
         signature = typer.context.functions[index]
-    typer.code.append(instruction)
     typer.pops(signature.params, "arguments of a call")
     if code >= 0x12:
         if signature.results != typer.results:
@@ -308,9 +295,8 @@ def _call(typer: _Typer, instruction: Instruction) -> None:
         typer.stack.extend(signature.results)
 
 
-def _drop(typer: _Typer, instruction: Instruction) -> None:
+def _drop(typer: _Typer, _instruction: Instruction) -> None:
     typer.pop("", "drop")
-    typer.code.append(instruction)
 
 
 def _select(typer: _Typer, instruction: Instruction) -> None:
@@ -327,7 +313,6 @@ def _select(typer: _Typer, instruction: Instruction) -> None:
         if letter in REFERENCES:
             raise Invalid("type mismatch: select of references")
         typer.stack.append(letter)
-    typer.code.append((CODES["select"],))
 
 
 def _local(typer: _Typer, instruction: Instruction) -> None:
@@ -339,7 +324,6 @@ def _local(typer: _Typer, instruction: Instruction) -> None:
         typer.pop(letter, "local.set")
     if code != 0x21:
         typer.stack.append(letter)
-    typer.code.append(instruction)
 
 
 def _global(typer: _Typer, instruction: Instruction) -> None:
@@ -353,7 +337,6 @@ def _global(typer: _Typer, instruction: Instruction) -> None:
         if not found.mutable:
             raise Invalid("global is immutable")
         typer.pop(found.type, "global.set")
-    typer.code.append(instruction)
 
 
 def _table(typer: _Typer, instruction: Instruction) -> None:
@@ -365,7 +348,6 @@ def _table(typer: _Typer, instruction: Instruction) -> None:
     }[instruction[0]]  # fmt: skip
     typer.pops(params, OPERATIONS[instruction[0]].name)
     typer.stack.extend(results)
-    typer.code.append(instruction)
 
 
 def _segment(typer: _Typer, instruction: Instruction) -> None:
@@ -373,7 +355,6 @@ def _segment(typer: _Typer, instruction: Instruction) -> None:
         typer.data(instruction)
     else:
         typer.element(instruction[1])
-    typer.code.append(instruction)
 
 
 def _ref(typer: _Typer, instruction: Instruction) -> None:
@@ -390,7 +371,6 @@ def _ref(typer: _Typer, instruction: Instruction) -> None:
         if instruction[1] not in typer.context.declared:
             raise Invalid("undeclared function reference")
         typer.stack.append("r")
-    typer.code.append(instruction)
 
 
 _SPECIAL: Final = {

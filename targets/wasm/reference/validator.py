@@ -1,4 +1,4 @@
-"""Validates a module and resolves its branches for the interpreter.
+"""Validates a decoded module.
 
 `validate` follows the specification's appendix for operand types, nesting, indexes and constants.
 It raises Unsupported, which means no verdict, where engines differ because of proposals or their
@@ -8,7 +8,6 @@ own limits.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.wasm.inputs.module import (
@@ -24,8 +23,7 @@ from fuzzfarm.targets.wasm.inputs.module import (
     Unsupported,
 )
 from fuzzfarm.targets.wasm.inputs.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.flat_code import Context, Flat
-from fuzzfarm.targets.wasm.reference.type_checker import body
+from fuzzfarm.targets.wasm.reference.type_checker import Context, check_body
 
 _CONSTANTS: Final = {
     CODES["i32.const"]: "i",
@@ -46,11 +44,10 @@ MAX_TABLE_ELEMENTS: Final = 10_000_000
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Checked:
-    """A valid module, its functions with branches resolved, and the features that it uses."""
+    """A valid module, and the proposals that it uses."""
 
     module: Module
     context: Context
-    functions: tuple[Flat, ...]
     features: frozenset[str]
 
 
@@ -84,11 +81,9 @@ def validate(module: Module) -> Checked:
     context.declared = frozenset(declared)
     if len(module.bodies) != len(module.functions):
         raise Invalid("function and code section have inconsistent lengths")
-    functions = tuple(
-        body(context, types[index], found)
-        for index, found in zip(module.functions, module.bodies, strict=True)
-    )
-    return Checked(module, context, functions, _features(module, context, functions))
+    for index, body in zip(module.functions, module.bodies, strict=True):
+        check_body(context, types[index], body)
+    return Checked(module, context, _features(module, context))
 
 
 def _require_sizes(module: Module) -> None:
@@ -188,7 +183,7 @@ def _data(module: Module, context: Context, imported: int, declared: set[int]) -
             _constant(segment.offset, "i", context, imported, declared)
 
 
-def _features(module: Module, context: Context, functions: Sequence[Flat]) -> frozenset[str]:
+def _features(module: Module, context: Context) -> frozenset[str]:
     found = {
         proposal_of(code) for body in module.bodies for code in {item[0] for item in body.code}
     }
@@ -212,7 +207,7 @@ def _features(module: Module, context: Context, functions: Sequence[Flat]) -> fr
         found.add("reference-types")
     if any(body.pads_table_index for body in module.bodies):
         found.add("reference-types")
-    if any(function.mixes_labels for function in functions):
+    if context.mixes_labels:
         found.add("reference-types")
     if any(segment.flag for segment in module.data) or module.data_count is not None:
         found.add("bulk-memory")

@@ -1,4 +1,4 @@
-"""The adapter of the user's own loader, which is selected as `wasm@MODULE:NAME`."""
+"""Calls a loader, such as the user's own, which is selected as `wasm@MODULE:NAME`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import contextlib
 import functools
 import io
 import itertools
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kit.code import Code
@@ -43,8 +43,6 @@ class Mark(NamedTuple):
 
 class OwnLoader:
     """The user's function as a `ModuleLoader`."""
-
-    has_policy = True
 
     def __init__(self, code: Code, wrap: Callable[[bytes], object]) -> None:
         self.declared = code.features(Features)
@@ -120,22 +118,18 @@ class OwnLoader:
                 found.append(None)
         return found
 
-    def verdicts(self, data: bytes) -> Mapping[str, bool]:
+    def accepts(self, data: bytes) -> bool:
         """Return whether the loader accepts the bytes."""
         try:
             result = self.load(data)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
             self.code.note_rejection(data, rejection)
-            return {"load": False}
+            return False
         is_accepted = self.is_acceptance(result)
         if not is_accepted:
             self.code.note_rejection(data)
-        return {"load": is_accepted}
-
-    def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """Return `verdicts`, because no proposals can be switched on."""
-        return self.verdicts(data)
+        return is_accepted
 
 
 def _flags(result: object) -> list[bool]:

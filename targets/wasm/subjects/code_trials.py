@@ -100,7 +100,7 @@ def _valid_inputs(loader: ModuleLoader, inputs: Iterable[bytes]) -> Iterator[byt
 
 
 def _send(loader: ModuleLoader, data: bytes) -> None:
-    loader.verdicts(data)
+    loader.accepts(data)
 
 
 TRIALS: Final = Trials(_features, _valid_inputs, _send)

@@ -60,7 +60,7 @@ def _mutate(loader: ModuleLoader, data: bytes, words: Words, rng: random.Random)
 
 def _send(loader: ModuleLoader, data: bytes) -> list[Step] | None:
     if not isinstance(loader, OwnRuntime):
-        loader.verdicts(data)
+        loader.accepts(data)
         return None
     # Which error ends a module may depend on the machine's speed.
     runs = (runtime_limits.run_of(probe, loader) for probe in runtime_limits.probes(data))
@@ -98,7 +98,7 @@ def _enforces(loader: ModuleLoader, rule: str) -> bool:
     """
     breaking = _examples_by_rule().get(rule, [])
     with contextlib.suppress(Exception):  # the examples show this crash themselves
-        return bool(breaking) and not any(loader.verdicts(data)["load"] for data in breaking)
+        return bool(breaking) and not any(loader.accepts(data) for data in breaking)
     return False
 
 

@@ -24,8 +24,7 @@ from fuzzfarm.targets.wasm.inputs.module import (
     Signature,
 )
 from fuzzfarm.targets.wasm.inputs.module_plan import CONST, Code
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.flat_code import END
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, END
 
 PREFIX: Final = "calls "
 TRAP: Final = (CODES["unreachable"],)

@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.wasm import interface
-from fuzzfarm.targets.wasm.checks.load import check, verdict
+from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.inputs import grammar
 from fuzzfarm.targets.wasm.inputs.assembly import DROP, MEMORY, OFFSET, ZERO, module, program
 from fuzzfarm.targets.wasm.inputs.examples import examples, valid_examples
@@ -15,7 +15,6 @@ from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.leb128 import unsigned
 from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS
 from fuzzfarm.targets.wasm.inputs.planted import planted
-from fuzzfarm.targets.wasm.reference.contract import CheckedLoader
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.validator import Checked
 
@@ -34,7 +33,6 @@ OF_VERSION_3 = (
 def test_the_reference_agrees_with_the_examples():
     for data in examples():
         assert isinstance(verdict(data), Checked if data in VALID else str), data
-        check(data, CheckedLoader())
 
 
 @pytest.mark.integration

@@ -3,8 +3,8 @@
 import pytest
 
 from fuzzfarm.targets.tests import exports
+from fuzzfarm.targets.wasm.reference.loader import load
 from fuzzfarm.targets.wasm.tests import test_wasm_findings as samples
-from fuzzfarm.targets.wasm.tests.test_wasm_rules import reference
 
 pytestmark = pytest.mark.integration
 NEEDS = {
@@ -24,6 +24,13 @@ SAMPLES = [
     ("drops_signs", "correct", "exposes=global-integers"),
     ("forgets_globals", "correct", "distinguishes=mutability"),
 ]
+
+
+def reference(data):
+    try:
+        return load(data)
+    except ValueError:
+        return None
 
 
 def test_the_injected_bugs(tmp_path):

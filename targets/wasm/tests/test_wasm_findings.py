@@ -268,7 +268,7 @@ def test_each_shape_has_a_test(*, name, broken, data, declarations, request, mon
 
 def test_a_new_rejection_of_valid_input_has_a_test(request, monkeypatch):
     with acceptance.collecting() as rejected:
-        own_code.jobs("wasm", no_memories)[1].verdicts(CROWDED)
+        own_code.jobs("wasm", no_memories)[1].accepts(CROWDED)
     real = acceptance.note_rejection
     contract = types.SimpleNamespace(accepted=rejected)
     monkeypatch.setattr(acceptance, "note_rejection", lambda _, *rest: real(contract, *rest))

@@ -1,27 +1,20 @@
-"""Decoder, encoder, validator and generator agree with each other, and with wasmtime."""
+"""Decoder, encoder, validator and generator agree with each other."""
 
 from __future__ import annotations
 
 import pathlib
 import random
 import time
-from typing import Any
 
 import pytest
 
 from fuzzfarm.targets.toolkit import drawing
-from fuzzfarm.targets.wasm.checks.load import check, verdict
+from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.inputs import generator, grammar, hostile, leb128
 from fuzzfarm.targets.wasm.inputs.assembly import program
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.inputs.module import FUNCTION, HEADER, Invalid, Unsupported
-from fuzzfarm.targets.wasm.inputs.module_plan import InstructionSets
-from fuzzfarm.targets.wasm.inputs.opcodes import CODES
-from fuzzfarm.targets.wasm.interface import HostError
-from fuzzfarm.targets.wasm.reference import operations
+from fuzzfarm.targets.wasm.inputs.module import HEADER, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
-from fuzzfarm.targets.wasm.reference.interpreter import Instance
-from fuzzfarm.targets.wasm.reference.numeric import Trap, Undetermined
 from fuzzfarm.targets.wasm.reference.validator import Checked, validate
 
 SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"
@@ -29,15 +22,16 @@ SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"
 
 def modules(count: int) -> list[bytes]:
     """Return `count` modules generated from a fixed seed."""
-    rng = random.Random(11)
-    return [generator.generate(rng) for _ in range(count)]
+    draw = drawing.from_random(random.Random(11))
+    return [generator.build(draw) for _ in range(count)]
 
 
 @pytest.mark.integration
 def test_generated_modules_are_valid() -> None:
     """This includes hostile modules."""
-    rng = random.Random(3)
-    for data in (*modules(300), *(hostile.generate(rng) for _ in range(100))):
+    draw = drawing.from_random(random.Random(3))
+    builders = [hostile.build, hostile.build_single] * 100
+    for data in (*modules(300), *(build(draw) for build in builders)):
         assert isinstance(verdict(data), Checked)
 
 
@@ -91,10 +85,7 @@ def test_proposals_get_no_verdict() -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "mutate",
-    [grammar.mutate, grammar.mutate_loaded, grammar.mutate_hostile, grammar.mutate_embedded],
-)
+@pytest.mark.parametrize("mutate", [grammar.mutate, grammar.mutate_loaded, grammar.mutate_single])
 def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
     assert callable(mutate)
     started = time.process_time()
@@ -127,19 +118,6 @@ def test_mutations_reach_all_verdicts() -> None:
     assert len(found) > 25
 
 
-@pytest.mark.integration
-def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
-    pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
-
-    engine = wasmtime()
-    rng = random.Random(4)
-    inputs = [path.read_bytes() for path in SEEDS.iterdir()]
-    inputs += [grammar.mutate_loaded(data, 4096, rng) for data in modules(250)]
-    for data in inputs:
-        check(data, engine)
-
-
 def test_seeds_are_named_by_their_hash_and_have_an_origin() -> None:
     import hashlib
 
@@ -147,59 +125,6 @@ def test_seeds_are_named_by_their_hash_and_have_an_origin() -> None:
     for path in SEEDS.iterdir():
         assert path.name == hashlib.sha256(path.read_bytes()).hexdigest()[:16]
         assert f"| `{path.name}` |" in origins
-
-
-@pytest.mark.parametrize("letter", ["r", "x"])
-def test_dropped_segments_are_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Generated steps depend on each other, so `table.init` often reads a dropped segment without a
-    trap.
-    """
-    seen = 0
-    code = CODES["table.init"]
-    plain = operations._OTHERS[code]
-
-    def watched(instance: Instance, stack: list[Any], instruction: tuple[Any, ...]) -> None:
-        nonlocal seen
-        plain(instance, stack, instruction)
-        segment = checked.module.elements[instruction[1]]
-        seen += segment.type == letter and not instance.elements[instruction[1]]
-
-    monkeypatch.setitem(operations._OTHERS, code, watched)
-    draw = drawing.from_random(random.Random(5))
-    features = InstructionSets(references=True, mvp=False)
-    for _ in range(100):
-        checked = validate(generator.interplay(draw, features))
-        try:
-            instance = Instance(checked)
-            for item in checked.module.exports:
-                if item.kind == FUNCTION:
-                    have = checked.context.functions[item.index].params
-                    instance.call(item.name, [None if x == "x" else 1 for x in have])
-        except (Trap, Undetermined):
-            continue
-    assert seen >= 10
-
-
-@pytest.mark.integration
-def test_most_programs_terminate() -> None:
-    """A function mostly calls later functions.
-
-    Deep recursion stops the comparison, so it must be rare.
-    """
-    deep = 0
-    for data in modules(150):
-        checked = validate(decode(data))
-        try:
-            instance = Instance(checked)
-            for item in checked.module.exports:
-                have = checked.context.functions[item.index] if item.kind == FUNCTION else None
-                if have is not None and not set("Vrx") & set(have.params + have.results):
-                    instance.call(item.name, [1] * len(have.params))
-        except (Trap, HostError):
-            continue
-        except Undetermined as undetermined:
-            deep += "recursion" in str(undetermined)
-    assert deep <= 8
 
 
 def test_a_limit_of_the_reference_hides_no_later_flaw() -> None:

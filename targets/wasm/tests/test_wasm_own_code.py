@@ -34,9 +34,9 @@ def from_stream(stream):
         raise ValueError("no header")
 
 
-def _module(data, lenient=""):
+def _module(data, fault=""):
     try:
-        return decode(data, lenient)
+        return decode(data, fault)
     except (Invalid, Unsupported) as error:
         raise ValueError(error) from None
 
@@ -58,7 +58,7 @@ def validates(data):
 
 
 def any_order(data):
-    return _module(data, "order")
+    return _module(data, "section-order")
 
 
 def no_magic(data):

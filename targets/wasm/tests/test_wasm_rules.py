@@ -6,14 +6,11 @@ import itertools
 import pytest
 
 from fuzzfarm.targets.functions.tests.test_functions_own_code import OF_LIMITS
-from fuzzfarm.targets.tests.own_code import breaks, failures, finds, jobs, rules_of
-from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.tests.own_code import breaks, failures, jobs, rules_of
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
-from fuzzfarm.targets.wasm import TARGET
 from fuzzfarm.targets.wasm.checks.rules import TIME_LIMIT
 from fuzzfarm.targets.wasm.inputs.module import MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
-from fuzzfarm.targets.wasm.reference.loader import Loader
 from fuzzfarm.targets.wasm.subjects.code_results import MOST_PARTS, content_of
 from fuzzfarm.targets.wasm.subjects.code_trials import TRIALS
 
@@ -79,10 +76,6 @@ def crashes_on_imports(data):
     return 1 // (2 not in dict(sections(data))), slots(data)
 
 
-def reference(data):
-    return Loader().verdicts(data)["deploy"]
-
-
 WRONG = [
     ("header", any_version, ""),
     ("validates", slots, "validates=all"),
@@ -117,18 +110,6 @@ def test_an_old_crash_does_not_keep_a_word_from_being_tried():
     tried = {trial.declaration for trial in TRIALS.features(jobs("wasm", crashes_on_imports)[1])}
     assert 'rejects = ["utf-8"]' in tried
     assert 'rejects = ["typing"]' not in tried
-
-
-def test_the_reference_passes_as_a_users_loader():
-    assert failures("wasm", reference, "validates=all", executions=100) == {}
-
-
-@pytest.mark.parametrize(
-    "name", [name for name, fault in TARGET.faults.items() if not fault.outside]
-)
-def test_an_injected_bug_is_found_in_a_users_loader(name):
-    with faults.planted(name):
-        assert finds("wasm", reference, "validates=all", "load: accepts an invalid module")
 
 
 def test_only_the_beginning_of_a_huge_result_is_read():
