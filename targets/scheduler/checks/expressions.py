@@ -9,21 +9,26 @@ import dataclasses
 import datetime
 import itertools
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.kit.reduction import replaced
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.actions import Action
-from fuzzfarm.targets.scheduler.checks.cron.bounds import WIDEST, Bounds, bounds_of
-from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, ExpressionVerdict
+from fuzzfarm.targets.scheduler.checks.cron.answers import is_match, skips_match
+from fuzzfarm.targets.scheduler.checks.cron.bounds import Bounds, bounds_of
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.matches import Matches, chosen_times
-from fuzzfarm.targets.scheduler.checks.due.model import AnyCronJob, InvalidJob, Job, slots_within
+from fuzzfarm.targets.scheduler.checks.due.model import (
+    AnyCronJob,
+    InvalidJob,
+    Job,
+    next_candidates,
+    slots_within,
+)
 from fuzzfarm.targets.scheduler.checks.due.next_times import FAR, NextTimes, OwedTime
 from fuzzfarm.targets.scheduler.checks.due.steps import Steps
-from fuzzfarm.targets.scheduler.checks.next_and_prev import ends_rightly, follow
 from fuzzfarm.targets.scheduler.inputs.invalid_expressions import is_impossible
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     moment_of,
@@ -32,14 +37,13 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     text_of,
 )
 from fuzzfarm.targets.scheduler.inputs.probes import PLAIN_START_S, Demand, Probe, decode
-from fuzzfarm.targets.scheduler.interface import Features, Question
+from fuzzfarm.targets.scheduler.interface import Features
 from fuzzfarm.targets.scheduler.subjects.code import OwnParts, honours_zone, with_zones
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.owed import Holds
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.rules import depends_on
 
-_FORWARD: Final = ("next", True)
 _SOON_S: Final = 300 * 86_400
 """The time within which every search must find a match. Some end after a year."""
 _MOST_LISTED: Final = 4
@@ -255,31 +259,28 @@ def _is_right(
     after: datetime.datetime, answer: datetime.datetime, meanings: Sequence[Bounds]
 ) -> bool:
     """Return whether an answer is a match in some dialect, and skips no match of all of them."""
-    just_before = datetime.datetime.fromtimestamp(answer.timestamp() - 0.001, after.tzinfo)
-    for bounds in meanings:
-        surely, possibly = (ExpressionVerdict(ACCEPT, schedule=each) for each in bounds)
-        try:
-            follow(Question("", just_before), possibly, (answer,), WIDEST, _FORWARD)
-            ends_rightly(Question("", after), surely, answer, WIDEST, _FORWARD)
-        except Violation:
-            continue
-        return True
-    return False
+    return any(
+        is_match(possibly, answer) and not skips_match(surely, after, answer)
+        for surely, possibly in meanings
+    )
 
 
-def _right_times(probe: Probe, meanings: Sequence[Bounds]) -> Iterator[datetime.datetime]:
+def _right_times(probe: Probe, meanings: Sequence[Bounds]) -> list[datetime.datetime]:
+    """Return the first few candidates of all meanings, each of them once."""
+    found: dict[float, datetime.datetime] = {}
     for bounds in meanings:
-        for slot in slots_within(bounds, probe.zone, probe.start_s):
-            yield moment_of(slot.at_s, probe.zone)
-            if slot.is_required:
-                break
+        for moment in next_candidates(slots_within(bounds, probe.zone, probe.start_s), probe.zone):
+            found[moment.timestamp()] = moment
+            if len(found) > _MOST_LISTED:
+                return [*found.values()]
+    return [*found.values()]
 
 
 def _owed_time(
     probe: Probe, answer: datetime.datetime | None, meanings: Sequence[Bounds]
 ) -> OwedTime:
     after = moment_of(probe.start_s, probe.zone)
-    coming = [*itertools.islice(_right_times(probe, meanings), _MOST_LISTED + 1)]
+    coming = _right_times(probe, meanings)
     right = [moment for moment in coming if _is_right(after, moment, meanings)]
     if right and len(coming) <= _MOST_LISTED:
         return OwedTime(right)

@@ -1,4 +1,4 @@
-"""Assesses and explains the failures of the user's code, and passes on those of the libraries."""
+"""Assesses and explains the failures of a scheduler, a matcher or a function."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fuzzfarm.targets.scheduler.checks import concurrent, expressions, rules
 from fuzzfarm.targets.scheduler.checks.actions import Action
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import Culprit, kind_of
 from fuzzfarm.targets.scheduler.checks.operation_table import TABLE
-from fuzzfarm.targets.scheduler.explaining import libraries, writing
+from fuzzfarm.targets.scheduler.explaining import writing
 from fuzzfarm.targets.scheduler.explaining.observing import observe
 from fuzzfarm.targets.scheduler.explaining.reducing import (
     DUE_START_S,
@@ -37,12 +37,10 @@ from fuzzfarm.targets.toolkit.scripts import Script, Step
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 
-def assess(failed: FailedCase) -> Assessment | None:
+def assess(failed: FailedCase) -> Assessment:
     """Return the assessment of a failure."""
-    parts = failed.subject
+    parts: OwnParts = failed.subject
     violation = failed.violation
-    if not isinstance(parts, OwnParts):
-        return libraries.assess(failed)
     if violation is None:
         return Assessment()
     # A misread field shows at punctual and at late ticks alike, as does any bug without a policy.
@@ -54,13 +52,11 @@ def assess(failed: FailedCase) -> Assessment | None:
     return Assessment()
 
 
-def explain(failed: FailedCase) -> Explanation | None:
+def explain(failed: FailedCase) -> Explanation:
     """Return the few calls that the failure needs."""
-    parts = failed.subject
+    parts: OwnParts = failed.subject
     log = failed.attempt
     error = failed.error
-    if not isinstance(parts, OwnParts):
-        return libraries.explain(failed)
     if isinstance(failed.facts, Race):
         return _explain_race(parts, failed.facts)
     if isinstance(failed.facts, Tally):

@@ -16,8 +16,8 @@ _OTHER_STEPS: Final = ("create", "wait", "run_due", "behave", "look", "reopen", 
 """The steps that need no method of their own."""
 
 
-def _calls_in(subject: object, log: object) -> list[StoredCall]:
-    if not isinstance(subject, OwnParts) or not isinstance(log, StepLog):
+def _calls_in(_subject: object, log: object) -> list[StoredCall]:
+    if not isinstance(log, StepLog):
         return []
     return [*map(_call_of, log.operations)]
 
@@ -44,9 +44,7 @@ def _step_of(parts: OwnParts, call: StoredCall) -> Action:
         raise UnfitCallError(call) from None
 
 
-def _play(subject: object, calls: Sequence[StoredCall]) -> None:
-    if not isinstance(subject, OwnParts):
-        raise UnfitCallError(calls[0])
+def _play(subject: OwnParts, calls: Sequence[StoredCall]) -> None:
     reducing.play(subject, tuple(_step_of(subject, call) for call in calls), StepLog())
 
 

@@ -12,7 +12,7 @@ from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
 from fuzzfarm.targets.scheduler.checks.cron.clock_changes import zone_changes
 from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, CronField
-from fuzzfarm.targets.scheduler.inputs import expressions, invalid_fragments, start_times
+from fuzzfarm.targets.scheduler.inputs import expressions, invalid_fragments, zones
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.inputs.probes import ON_TIME, Demand, Probe, decode
 from fuzzfarm.targets.toolkit import drawing, token_mutations
@@ -63,7 +63,7 @@ def _of_calendar() -> Iterator[Probe]:
 
 def at_clock_changes() -> Iterator[Probe]:
     """Yield probes that begin before and after a change, for jobs in and around its hour."""
-    for zone, year in start_times.UNUSUAL_YEARS[:8]:
+    for zone, year in zones.UNUSUAL_YEARS[:8]:
         for change in zone_changes(zone, year):
             at_s = change.at.timestamp()
             hour = (change.at + min(change.before, change.after)).hour
@@ -74,9 +74,9 @@ def at_clock_changes() -> Iterator[Probe]:
 
 def build(draw: Draw) -> bytes:
     """Return a new input. Most have a match within days, because code may try each minute."""
-    zone, year = draw.choice(start_times.UNUSUAL_YEARS)
+    zone, year = draw.choice(zones.UNUSUAL_YEARS)
     if draw.chance(0.5):
-        zone, year = draw.choice(start_times.ZONES), draw.integer(2010, 2022)
+        zone, year = draw.choice(zones.ZONES), draw.integer(2010, 2022)
     ticks = tuple(draw.choice(_TICKS) for _ in range(draw.integer(1, 5)))
     changes = zone_changes(zone, year)
     if changes and draw.chance(0.2):

@@ -269,44 +269,6 @@ SPARSE: Final = _sparse()
 
 
 @st.composite
-def _ruled(draw: DrawFn) -> str:
-    """Draw a fixed time of day with one day rule, whose date differs from month to month."""
-    field = draw(_RULED)
-    sign = draw(_SIGN[field]).format(draw(VALUES[field]))
-    days = f"{sign} * *" if field is CronField.DAY else f"* * {sign}"
-    return f"{draw(VALUES[CronField.MINUTE])} {draw(VALUES[CronField.HOUR])} {days}"
-
-
-_RULED: Final = st.sampled_from(_OPEN)
-RULED: Final = _ruled()
-_MINUTES: Final = st.sampled_from(
-    (
-        "0", "30", "59", "15", "45", "0", "30",
-        "*", "*/30", "*/15", "0,30", "15,45", "*/20", "?/30",
-        "18-33", "25-35", "0-29/7", "40-50", "1-59", "10-20",
-    )
-)  # fmt: skip
-_HOURS: Final = st.sampled_from(
-    (
-        "0", "2", "1", "3", "23", "4", "0", "2",
-        "*", "*", "*/2", "0-4", "1,2", "1-3", "*/3", "9-17",
-    )
-)  # fmt: skip
-_OFTEN: Final = st.sampled_from(
-    (*("* * *",) * 10, "1 * *", "* * 0", "L * *", "* * sun", "*/2 * *", "1 4,10 *", "* 3,10 *")
-)
-
-
-@st.composite
-def _daily(draw: DrawFn) -> str:
-    """Draw an expression that matches on most days, often in an hour in which clocks change."""
-    return f"{draw(_MINUTES)} {draw(_HOURS)} {draw(_OFTEN)}"
-
-
-DAILY: Final = _daily()
-
-
-@st.composite
 def _hashed(draw: DrawFn) -> str:
     """Draw an expression with `H` or `R` in some fields."""
     count = draw(_COUNTS)
@@ -388,16 +350,8 @@ _DAMAGED_BASES: Final = st.one_of(_BASES, st.just("* * * * * 0"), FIVE_FIELDS, P
 DAMAGED: Final = _damaged()
 _WORDS: Final = st.sampled_from(WORDS)
 _TEXTS: Final = st.one_of(LONE, SPARSE, PROPER, HASHED, DAMAGED, DAMAGED, DAMAGED, _WORDS)
-_WALKED: Final = st.one_of(
-    SPARSE, SPARSE, RULED, LONE, LONE, FIVE_FIELDS, PROPER, st.sampled_from(WORDS[:7])
-)
 
 
 def texts() -> SearchStrategy[str]:
     """Return a strategy for expressions of all kinds, many of them damaged."""
     return _TEXTS
-
-
-def walked() -> SearchStrategy[str]:
-    """Return a strategy for well-formed expressions whose matches are to be iterated."""
-    return _WALKED

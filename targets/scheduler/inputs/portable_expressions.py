@@ -15,10 +15,9 @@ from typing import Final
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.scheduler.checks.cron.clock_changes import zone_changes
-from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
-from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
-from fuzzfarm.targets.scheduler.checks.cron.terms import MONTHS, WEEKDAYS
+from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, MONTHS, WEEKDAYS
+from fuzzfarm.targets.scheduler.checks.cron.values import SUNDAYS, meaning
 from fuzzfarm.targets.scheduler.interface import Features
 from fuzzfarm.targets.toolkit.rules import depends_on, watches
 
@@ -50,22 +49,25 @@ _MONTHS_OF_EACH_LENGTH: Final = st.sampled_from((12, 4, 2))
 _SECONDS: Final = st.sampled_from((0, 1, 30, 59, 0.5, 59.75))
 
 
-@functools.cache
-def dialect_of(features: Features) -> Dialect:
-    """Return the dialect that gives the generated expressions their meaning."""
-    return Dialect(
-        sunday=0 if features.weekday_zero == "sunday" else 6,
-        wraps=True,
-        days=features.days or "either",
-    )
-
-
 @functools.lru_cache(maxsize=1024)
 def schedule_of(expression: str, features: Features) -> DueTimes:
     """Return the meaning of a generated expression."""
-    schedule = read(expression, dialect_of(features)).schedule
-    assert schedule is not None, f"{expression!r} has no defined meaning"
-    return schedule
+    sunday = SUNDAYS[features.weekday_zero]
+    texts = expression.split()
+    minutes, hours, days, months, weekdays = (
+        meaning(text, field, sunday).numbers for text, field in zip(texts, FIVE, strict=True)
+    )
+    _, hour, day, _, weekday = texts
+    return DueTimes(
+        seconds=(0,),
+        minutes=tuple(sorted(minutes)),
+        hours=tuple(sorted(hours)),
+        days=frozenset(days),
+        months=frozenset(months),
+        weekdays=frozenset((number - sunday) % 7 for number in weekdays),
+        either="*" not in (day, weekday) and features.days != "both",
+        any_hour=hour == "*",
+    )
 
 
 @functools.cache

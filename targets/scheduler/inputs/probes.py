@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.kit.reduction import replaced
 from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import END_S, seconds_of, text_of
-from fuzzfarm.targets.scheduler.inputs.start_times import ZONES
+from fuzzfarm.targets.scheduler.inputs.zones import ZONES
 from fuzzfarm.targets.toolkit.token_mutations import tokens_of, without_some
 
 PLAIN_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 30))

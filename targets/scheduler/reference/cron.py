@@ -1,4 +1,4 @@
-"""Finds the matches of a cron expression before and after an instant.
+"""Finds the next match of a cron expression.
 
 Matches are wall-clock minutes in one time zone, UTC by default. Clock changes follow the rule of
 Debian's cron:
@@ -15,11 +15,12 @@ import bisect
 import calendar
 import datetime
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.scheduler.reference.errors import CronError, NeverDue, NoMatch
+from fuzzfarm.targets.scheduler.reference.errors import NeverDue, NoMatch
 from fuzzfarm.targets.scheduler.reference.fields import parsed
+from fuzzfarm.targets.toolkit import faults
 
 UTC: Final = datetime.UTC
 LAST_YEAR: Final = 4999
@@ -49,22 +50,16 @@ class Schedule:
     The constructor raises CronError if the expression is invalid or can never match.
     """
 
-    def __init__(
-        self,
-        text: str,
-        zone: datetime.tzinfo = UTC,
-        faulty: frozenset[str] = frozenset(),
-    ) -> None:
-        minutes, hours, self._days, self._months, self._weekdays = parsed(text, faulty)
+    def __init__(self, text: str, zone: datetime.tzinfo = UTC) -> None:
+        minutes, hours, self._days, self._months, self._weekdays = parsed(text)
         self.text = text
         self.zone = zone
-        self._faulty = faulty
         pairs = itertools.product(sorted(hours.values), sorted(minutes.values))
         self._times = list(map(_TIMES.__getitem__, pairs))
         self._by_clock = minutes.starred or hours.starred
-        self._shapes: dict[tuple[int, int, int], tuple[int, ...]] = {}
+        self._shapes: dict[tuple[int, int], tuple[int, ...]] = {}
         self._moments: dict[datetime.date, tuple[Moment, ...]] = {}
-        if "searches-on" not in faulty and "empty-part" not in faulty:
+        if not faults.on("searches-on"):
             months = itertools.product(_CYCLE_YEARS[:_CALENDARS], self._months.values)
             if not any(self._matching(month) for month in months):
                 raise NeverDue(f"no day of any year matches {text!r}")
@@ -79,50 +74,22 @@ class Schedule:
                 break
             moments = self._of_day(day)
             found = bisect.bisect_right(moments, later)
-            if "start-counts" in self._faulty:
+            if faults.on("start-counts"):
                 found = bisect.bisect_left(moments, later)
             if found < len(moments) and (best is None or moments[found] < best):
                 best_day = min(best_day, day)
                 best = moments[found]
         if best is None:
             raise NoMatch(f"{self.text!r} has no match up to the year {LAST_YEAR}")
-        if "keeps-seconds" in self._faulty:
+        if faults.on("keeps-seconds"):
             best = best.replace(second=later.second)
         return best.astimezone(self.zone)
-
-    def prev(self, before: Moment) -> Moment:
-        """Return the last match before an instant, in the schedule's zone, or raise NoMatch."""
-        earlier = _shown(before, UTC)
-        best: Moment | None = None
-        best_day = datetime.date.min
-        for day in self._downwards(_shifted(_shown(before, self.zone).date(), _DAY)):
-            if best is not None and day < _shifted(best_day, -_DAY):
-                break
-            moments = self._of_day(day)
-            found = bisect.bisect_left(moments, earlier)
-            if found and (best is None or moments[found - 1] > best):
-                best_day = max(best_day, day)
-                best = moments[found - 1]
-        if best is None:
-            raise NoMatch(f"{self.text!r} has no match since the year 1")
-        return best.astimezone(self.zone)
-
-    def matches(self, instant: Moment) -> bool:
-        """Return whether this exact instant is a match."""
-        moment = _shown(instant, UTC)
-        day = _shown(instant, self.zone).date()
-        around = {_shifted(day, -_DAY), day, _shifted(day, _DAY)}
-        return any(
-            moment in self._of_day(day)
-            for day in around
-            if day.day in self._matching((day.year, day.month))
-        )
 
     def _upwards(self, first: datetime.date) -> Iterator[datetime.date]:
         """Yield the matching days from `first` onward, up to the limit of the search."""
         searched = 0
         month: Month = (first.year, first.month)
-        last = datetime.MAXYEAR + 1 if "searches-on" in self._faulty else LAST_YEAR
+        last = datetime.MAXYEAR + 1 if faults.on("searches-on") else LAST_YEAR
         while searched <= _CYCLE_MONTHS or last > LAST_YEAR:
             if month[0] > last:
                 return
@@ -134,58 +101,40 @@ class Schedule:
             searched += 1
             month = self._behind(month)
 
-    def _downwards(self, last: datetime.date) -> Iterator[datetime.date]:
-        """Yield the matching days from `last` backward, down to the limit of the search."""
-        searched = 0
-        month: Month = (last.year, last.month)
-        while searched <= _CYCLE_MONTHS and month[0] >= datetime.MINYEAR:
-            for day in reversed(self._matching(month)):
-                searched = 0
-                date = datetime.date(*month, day)
-                if date <= last:
-                    yield date
-            searched += 1
-            if "prev-skips-february" in self._faulty and month[1] == 3:
-                month = (month[0], 2)
-            month = (month[0], month[1] - 1) if month[1] > 1 else (month[0] - 1, 12)
-
     def _behind(self, month: Month) -> Month:
         if month[1] < 12:
             return month[0], month[1] + 1
-        return month[0] + 1, 2 if "skips-january" in self._faulty else 1
+        return month[0] + 1, 2 if faults.on("skips-january") else 1
 
     def _matching(self, month: Month) -> tuple[int, ...]:
         """Return the matching days of a month in order, cached by its length and first weekday."""
         if month[1] not in self._months.values:
             return ()
-        if "searches-on" in self._faulty and month[0] > datetime.MAXYEAR:
+        if faults.on("searches-on") and month[0] > datetime.MAXYEAR:
             datetime.date(*month, 1)  # raises ValueError, as an unbounded search would
-        first, length = _shape(month, self._faulty)
-        known = self._shapes.get((first, length, month[1] == 2))
+        first, length = calendar.monthrange(*month)
+        known = self._shapes.get((first, length))
         if known is None:
-            known = tuple(
-                day for day in range(1, length + 1) if self._is_day(day, first, length, month[1])
-            )
-            self._shapes[first, length, month[1] == 2] = known
+            known = tuple(day for day in range(1, length + 1) if self._is_day(day, first, length))
+            self._shapes[first, length] = known
         return known
 
-    def _is_day(self, day: int, first: int, length: int, month: int) -> bool:
+    def _is_day(self, day: int, first: int, length: int) -> bool:
         """Return whether a day matches in a month that begins on weekday `first` (Monday is 0)."""
-        by_day = self._is_day_of_month(day, first, length, month)
+        by_day = self._is_day_of_month(day, first, length)
         by_weekday = self._is_weekday_of_month(day, first, length)
         if self._days.whole:
             return by_weekday
         if self._weekdays.whole:
             return by_day
-        if "days-both" in self._faulty:
+        if faults.on("days-both"):
             return by_day and by_weekday
         return by_day or by_weekday
 
-    def _is_day_of_month(self, day: int, first: int, length: int, month: int) -> bool:
-        last = 28 if "last-of-february" in self._faulty and month == 2 else length
+    def _is_day_of_month(self, day: int, first: int, length: int) -> bool:
         return (
             day in self._days.values
-            or (self._days.last and day == last)
+            or (self._days.last and day == length)
             or any(
                 day == self._nearest(target, first, length)
                 for target in self._days.nearest
@@ -199,20 +148,13 @@ class Schedule:
         if weekday < _SATURDAY:
             return target
         if weekday == _SATURDAY:
-            inside = target > 1 or "nearest-leaves-month" in self._faulty
-            return target - 1 if inside else target + 2
+            return target - 1 if target > 1 else target + 2
         return target + 1 if target < length else target - 2
 
     def _is_weekday_of_month(self, day: int, first: int, length: int) -> bool:
         weekday = (first + day) % 7  # Sunday is 0
         which = (day - 1) // 7 + 1
         chosen = self._weekdays
-        if (
-            "fifth-is-last" in self._faulty
-            and (weekday, 5) in chosen.nth_weekdays
-            and day + 7 > length
-        ):
-            return True
         return (
             weekday in chosen.values
             or (weekday in chosen.last_weekdays and day + 7 > length)
@@ -257,20 +199,12 @@ class Schedule:
         if first is None or second is None:
             return []  # the time is outside the range of `datetime` in UTC
         if first.astimezone(self.zone).replace(tzinfo=None) != wall:
-            if self._by_clock or "gap-never" in self._faulty:
+            if self._by_clock:
                 return []
             return [_change(second, first, self.zone)]
-        if first != second and (self._by_clock or "overlap-twice" in self._faulty):
+        if first != second and self._by_clock:
             return [first, second]
         return [first]
-
-
-def _shape(month: Month, faulty: frozenset[str]) -> tuple[int, int]:
-    """Return the first weekday of a month (Monday is 0) and the month's length in days."""
-    first, length = calendar.monthrange(*month)
-    if "leap-by-four" in faulty and month[1] == 2 and month[0] % 4 == 0:
-        length = 29
-    return first, length
 
 
 def _instant(wall: Moment, zone: datetime.tzinfo) -> Moment | None:
@@ -308,9 +242,3 @@ def _shifted(day: datetime.date, by: datetime.timedelta) -> datetime.date:
         return day + by
     except OverflowError:
         return datetime.date.max if by > datetime.timedelta(0) else datetime.date.min
-
-
-Search = Callable[[Moment], Moment]
-"""The type of `Schedule.next` and `Schedule.prev`."""
-
-__all__ = ["CronError", "NoMatch", "Schedule", "Search"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class SchedulerError(Exception):
-    """A request was rejected or failed. Nothing has changed, unless the error is `Unconfirmed`."""
+    """A request was rejected, and nothing has changed."""
 
 
 class CronError(SchedulerError):
@@ -16,7 +16,7 @@ class NeverDue(CronError):
 
 
 class NoMatch(SchedulerError):
-    """The search found no match before the year 5000, or none since the year 1."""
+    """The search found no match before the year 5000."""
 
 
 class Conflict(SchedulerError):
@@ -25,19 +25,3 @@ class Conflict(SchedulerError):
 
 class Unknown(SchedulerError):
     """No job has this name."""
-
-
-class StoreError(SchedulerError):
-    """The jobs could not be saved. The previously saved state is intact."""
-
-
-class Unconfirmed(StoreError):
-    """The change was made, but the disk failed to sync it, so a power loss may undo it."""
-
-
-class Busy(StoreError):
-    """Another process holds the store's lock and did not release it in time."""
-
-
-class CorruptStore(StoreError):
-    """No copy of the job file is readable. The files are left untouched for manual repair."""

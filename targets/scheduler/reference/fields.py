@@ -27,6 +27,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.scheduler.reference.errors import CronError
+from fuzzfarm.targets.toolkit import faults
 
 NICKNAMES: Final = {
     "@yearly": "0 0 1 1 *",
@@ -94,7 +95,7 @@ class Selection:
     """Whether the field begins with `*` or `?`."""
 
 
-def parsed(text: str, faulty: frozenset[str]) -> tuple[Selection, ...]:
+def parsed(text: str) -> tuple[Selection, ...]:
     """Return the selections of the five fields. Raise CronError if the expression is invalid."""
     if not text.isascii():
         raise CronError("an expression is made of ASCII")
@@ -106,24 +107,21 @@ def parsed(text: str, faulty: frozenset[str]) -> tuple[Selection, ...]:
     words = _BLANKS.split(lowered)
     if len(words) != len(KINDS):
         raise CronError(f"an expression has {len(KINDS)} fields, not {len(words)}")
-    return tuple(_field(word, kind, faulty) for word, kind in zip(words, KINDS, strict=True))
+    return tuple(_field(word, kind) for word, kind in zip(words, KINDS, strict=True))
 
 
-def _field(word: str, kind: FieldRange, faulty: frozenset[str]) -> Selection:
-    if "names-anywhere" in faulty:
-        kind = dataclasses.replace(kind, names=MONTH.names | WEEKDAY.names)
-    if "weekday-seven" in faulty and kind.name == WEEKDAY.name:
+def _field(word: str, kind: FieldRange) -> Selection:
+    if faults.on("weekday-seven") and kind.name == WEEKDAY.name:
         kind = dataclasses.replace(kind, highest=6)
     selection = Selection(whole=word in _ALL, starred=word.startswith(_ALL))
     for part in word.split(","):
-        if part or "empty-part" not in faulty:
-            _part(part, kind, faulty, selection)
+        _part(part, kind, selection)
     if kind.name == WEEKDAY.name:
         selection.values = {value % 7 for value in selection.values}
     return selection
 
 
-def _part(part: str, kind: FieldRange, faulty: frozenset[str], selection: Selection) -> None:
+def _part(part: str, kind: FieldRange, selection: Selection) -> None:
     if kind.name == DAY.name and _of_month(part, kind, selection):
         return
     if kind.name == WEEKDAY.name and _of_weekday(part, kind, selection):
@@ -132,29 +130,24 @@ def _part(part: str, kind: FieldRange, faulty: frozenset[str], selection: Select
     step = _number(stride) if slash else 1
     if step < 1:
         raise CronError(f"{kind.name}: a step is at least 1")
-    low, high = _bounds(span, kind, faulty)
+    low, high = _bounds(span, kind)
     if slash and not span.startswith(_ALL) and "-" not in span:
         high = kind.highest
-        if "big-step" in faulty and step > high:
-            raise CronError(f"{kind.name}: a step is not wider than the field")
-        if "step-from-lowest" in faulty:
+        if faults.on("step-from-lowest"):
             low += -(low - kind.lowest) % step
-    if "-" in span and slash and "step-leaves-range" in faulty:
+    if "-" in span and slash and faults.on("step-leaves-range"):
         high = kind.highest
-    if low > high:
-        selection.values.update(range(low, kind.highest + 1, step))
-        low = kind.lowest
     selection.values.update(range(low, high + 1, step))
 
 
-def _bounds(span: str, kind: FieldRange, faulty: frozenset[str]) -> tuple[int, int]:
+def _bounds(span: str, kind: FieldRange) -> tuple[int, int]:
     """Return the first and last value of the range that precedes the step."""
     if span in _ALL:
         return kind.lowest, kind.highest
     first, dash, last = span.partition("-")
     low = _value(first, kind)
     high = _value(last, kind) if dash else low
-    if low > high and "reversed-range" not in faulty:
+    if low > high:
         raise CronError(f"{kind.name}: a range goes upwards")
     return low, high
 

@@ -4,34 +4,44 @@ In these rules, `now` is the time of the clock:
 
 - A new job needs an unused name and an expression that can match. Its next run is after `now`.
 - A tick fires each enabled job whose next run is not after `now`. However many runs were missed,
-  the job fires once, for the oldest. Its last run becomes `now`, and its next run the first match
-  after `now`.
-- A job fires only after its run is saved. A crash or disk failure may lose a firing but never
-  repeats one. A failing job does not keep other jobs from firing.
-- A paused job does not fire. Resuming or updating a job computes its next run after the later of
-  `now` and its last run. Runs missed during a pause are thus dropped, and setting the clock back
-  repeats nothing.
-- Pausing a paused job or resuming an enabled one has no effect. A paused job stays paused when it
-  is updated.
-- Any number of schedulers may share a store. A restart is a new scheduler on the same store.
+  the job fires once, for the oldest. Its next run becomes the first match after `now`.
+- A job fires only after its run is saved, so a crash may lose a firing but never repeats one. A
+  failing job does not keep other jobs from firing.
+- A paused job does not fire, and the runs that it has missed are dropped.
+- Several threads may share a scheduler. A new scheduler on the same folder has the same jobs.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import functools
+import json
+import pathlib
+import threading
+import time
 import zoneinfo
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.scheduler.reference.cron import UTC, Schedule
-from fuzzfarm.targets.scheduler.reference.disk import Disk
 from fuzzfarm.targets.scheduler.reference.errors import Conflict, CronError, NoMatch, Unknown
-from fuzzfarm.targets.scheduler.reference.store import Job, Jobs, Store
+from fuzzfarm.targets.toolkit import faults
 
-_EPOCH: Final = datetime.datetime(1970, 1, 1, tzinfo=UTC)
-_SECOND: Final = datetime.timedelta(seconds=1)
+_MOST_PILED_UP: Final = 10
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Job:
+    """One job. Times are seconds since 1970."""
+
+    name: str
+    text: str
+    zone: str
+    enabled: bool = True
+    next_s: int | None = None
+    """The time of the next run, or None if the job is paused or has no more matches."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -43,195 +53,139 @@ class Firing:
     now_s: int
 
 
-class Scheduler:
-    """One scheduler instance for the jobs on a disk.
+def _now_s() -> float:
+    return time.time()
 
-    Its methods raise SchedulerError on failure.
-    """
+
+class Scheduler:
+    """The jobs in a folder. A method that rejects a call raises SchedulerError."""
 
     def __init__(
         self,
-        disk: Disk,
-        clock: Callable[[], int],
-        fire: Callable[[Firing], None],
-        faulty: frozenset[str] = frozenset(),
+        folder: pathlib.Path,
+        on_run: Callable[[Firing], None],
+        clock: Callable[[], float] = _now_s,
     ) -> None:
-        self._store = Store(disk, faulty)
+        folder.mkdir(parents=True, exist_ok=True)
+        self._file = folder / "jobs.json"
+        self._on_run = on_run
         self._clock = clock
-        self._fire = fire
-        self._schedule = functools.lru_cache(64)(functools.partial(_schedule, faulty=faulty))
-        self._faulty = faulty
-        if "restart-skips" in faulty:
-            self._store.change(self._all_anew)
-        if "forgets-pause" in faulty:
-            self._store.change(self._all_enabled)
+        self._lock = contextlib.nullcontext() if faults.on("unlocked") else threading.Lock()
+        self._schedule = functools.lru_cache(64)(_schedule)
+        self.restart()
 
-    def jobs(self) -> Jobs:
-        """Return all saved jobs by name."""
-        return self._store.read()
+    def restart(self) -> None:
+        """Read the saved jobs, as a new process would."""
+        saved = json.loads(self._file.read_text()) if self._file.exists() else []
+        self._jobs = {fields["name"]: Job(**fields) for fields in saved}
+        for name, job in self._jobs.items():
+            if faults.on("restart-skips" if job.enabled else "forgets-pause"):
+                self._jobs[name] = self._planned(job, int(self._clock()))
 
-    def add(self, name: str, text: str, zone: str = "UTC") -> Job:
-        """Add a job. Raise Conflict if the name is taken, and CronError for an invalid
-        expression."""
-        schedule = self._schedule(text, zone)
+    def jobs(self) -> dict[str, Job]:
+        """Return all jobs by name."""
+        return dict(self._jobs)
 
-        def added(jobs: Jobs) -> Jobs:
-            if name in jobs and "add-overwrites" not in self._faulty:
+    def add(self, name: str, expression: str, zone: str = "UTC") -> None:
+        """Add a job. Raise Conflict if the name is taken, or CronError for an invalid schedule."""
+        job = self._planned(Job(name, expression, zone), int(self._clock()))
+        with self._changing() as jobs:
+            if name in jobs:
                 raise Conflict(f"there is a job {name!r} already")
-            jobs[name] = Job(name, text, zone, next_s=_next(schedule, self._clock()))
-            return jobs
-
-        return self._store.change(added)[name]
+            jobs[name] = job
 
     def pause(self, name: str) -> None:
         """Stop a job from firing until it is resumed."""
-        keeps_next = "resume-catches-up" in self._faulty
-
-        def paused(job: Job) -> Job:
-            next_s = job.next_s if keeps_next else None
-            return dataclasses.replace(job, enabled=False, next_s=next_s)
-
-        self._replace(name, paused)
+        with self._changing() as jobs:
+            jobs[name] = dataclasses.replace(_named(jobs, name), enabled=False, next_s=None)
 
     def resume(self, name: str) -> None:
         """Resume a paused job, which becomes due at its next match."""
-
-        def resumed(job: Job) -> Job:
-            if job.enabled:
-                return job
-            if job.next_s is not None:
-                return dataclasses.replace(job, enabled=True)  # only with an injected bug
-            return self._anew(dataclasses.replace(job, enabled=True), self._base(job))
-
-        self._replace(name, resumed)
-
-    def update(self, name: str, text: str, zone: str = "UTC") -> None:
-        """Change the expression or time zone of a job."""
-        self._schedule(text, zone)
-
-        def updated(job: Job) -> Job:
-            changed = dataclasses.replace(job, text=text, zone=zone)
-            if "update-resumes" in self._faulty:
-                changed = dataclasses.replace(changed, enabled=True)
-            if not changed.enabled or "update-keeps-next" in self._faulty:
-                return changed
-            return self._anew(changed, self._base(job))
-
-        self._replace(name, updated)
+        with self._changing() as jobs:
+            if not _named(jobs, name).enabled:
+                jobs[name] = self._planned(jobs[name], int(self._clock()))
 
     def remove(self, name: str) -> None:
         """Remove a job, which frees its name."""
+        with self._changing() as jobs:
+            del jobs[_named(jobs, name).name]
 
-        def removed(jobs: Jobs) -> Jobs:
-            if name not in jobs and "unknown-removed" not in self._faulty:
-                raise Unknown(f"there is no job {name!r}")
-            return {other: job for other, job in jobs.items() if other != name}
+    def tick(self) -> None:
+        """Fire the jobs that are due, ordered by scheduled time.
 
-        self._store.change(removed)
-
-    def tick(self) -> tuple[Firing, ...]:
-        """Fire the jobs that are due, ordered by scheduled time, and return the firings.
-
-        If `fire` raises exceptions, raise them as an ExceptionGroup after all jobs have fired.
+        If some of them raise exceptions, raise those as an ExceptionGroup after all have fired.
         """
-        now_s = self._clock()
-        firings: list[Firing] = []
-
-        def ran(jobs: Jobs) -> Jobs:
+        now_s = int(self._clock())
+        firings = []
+        stale = self.jobs() if faults.on("removed-returns") else {}
+        with self._changing() as jobs:
+            jobs.update(stale)
             for job in list(jobs.values()):
                 for slot_s in self._due(job, now_s):
                     firings.append(Firing(job.name, slot_s, now_s))
-                    jobs[job.name] = self._run(jobs[job.name], slot_s, now_s)
-            firings.sort(key=lambda firing: (firing.slot_s, firing.name))
-            if "fires-unsaved" in self._faulty:
-                self._fire_all(firings)
-            return jobs
+                    after_s = slot_s if faults.on("next-from-slot") else now_s
+                    jobs[job.name] = self._planned(job, after_s)
+            if faults.on("fires-unsaved"):
+                self._fire(firings)
+                return
+        self._fire(firings)
 
-        if "removed-returns" in self._faulty:
-            read = ran(self._store.read())
-            self._store.change(lambda jobs: jobs | read)
-        else:
-            self._store.change(ran)
-        if "fires-unsaved" not in self._faulty:
-            self._fire_all(firings)
-        return tuple(firings)
+    @contextlib.contextmanager
+    def _changing(self) -> Iterator[dict[str, Job]]:
+        """Yield a copy of the jobs, and save it unless the block raises an exception."""
+        with self._lock:
+            jobs = self.jobs()
+            yield jobs
+            if jobs != self._jobs:
+                unfinished = self._file.with_suffix(".new")
+                unfinished.write_text(json.dumps([*map(dataclasses.asdict, jobs.values())]))
+                unfinished.replace(self._file)
+                self._jobs = jobs
 
-    def _fire_all(self, firings: list[Firing]) -> None:
+    def _fire(self, firings: list[Firing]) -> None:
         failures = []
-        for firing in firings:
+        for firing in sorted(firings, key=lambda firing: (firing.slot_s, firing.name)):
             try:
-                self._fire(firing)
+                self._on_run(firing)
             except Exception as failure:  # a job may raise anything; all errors are raised below
                 failures.append(failure)
         if failures:
             raise ExceptionGroup("jobs failed", failures)
 
     def _due(self, job: Job, now_s: int) -> list[int]:
-        """Return a list with the scheduled time to fire for, or an empty list if the job is not
-        due.
-        """
-        if not job.enabled or job.next_s is None:
+        """Return the scheduled time to fire for, as a list that is empty if the job is not due."""
+        if job.next_s is None or job.next_s > now_s:
             return []
-        if job.next_s > now_s or (job.next_s == now_s and "due-is-late" in self._faulty):
+        if job.next_s == now_s and faults.on("due-is-late"):
             return []
         slots = [job.next_s]
-        if "slots-pile-up" in self._faulty:
-            schedule = self._schedule(job.text, job.zone)
-            slot_s = _next(schedule, job.next_s)
-            while slot_s is not None and slot_s <= now_s and len(slots) < 10:
-                slots.append(slot_s)
-                slot_s = _next(schedule, slot_s)
+        while faults.on("slots-pile-up") and len(slots) < _MOST_PILED_UP:
+            slot_s = self._planned(job, slots[-1]).next_s
+            if slot_s is None or slot_s > now_s:
+                break
+            slots.append(slot_s)
         return slots
 
-    def _run(self, job: Job, slot_s: int, now_s: int) -> Job:
-        """Return the job as it is after a run."""
-        base_s = slot_s if "next-from-slot" in self._faulty else now_s
-        ran = dataclasses.replace(job, last_s=now_s, runs=job.runs + 1)
-        return self._anew(ran, base_s)
-
-    def _replace(self, name: str, replace: Callable[[Job], Job]) -> None:
-        def replaced(jobs: Jobs) -> Jobs:
-            if name not in jobs:
-                raise Unknown(f"there is no job {name!r}")
-            jobs[name] = replace(jobs[name])
-            return jobs
-
-        self._store.change(replaced)
-
-    def _base(self, job: Job) -> int:
-        now_s = self._clock()
-        if job.last_s is None or "back-in-time" in self._faulty:
-            return now_s
-        return max(now_s, job.last_s)
-
-    def _anew(self, job: Job, base_s: int) -> Job:
-        """Return the job with its next run set to the first match after `base_s`."""
-        schedule = self._schedule(job.text, job.zone)
-        return dataclasses.replace(job, next_s=_next(schedule, base_s))
-
-    def _all_anew(self, jobs: Jobs) -> Jobs:
-        now_s = self._clock()
-        return {name: self._anew(job, now_s) if job.enabled else job for name, job in jobs.items()}
-
-    def _all_enabled(self, jobs: Jobs) -> Jobs:
-        return self._all_anew(
-            {name: dataclasses.replace(job, enabled=True) for name, job in jobs.items()}
-        )
+    def _planned(self, job: Job, after_s: int) -> Job:
+        """Return the job as an enabled one, whose next run is the first match after a time."""
+        after = datetime.datetime.fromtimestamp(after_s, UTC)
+        try:
+            next_s = int(self._schedule(job.text, job.zone).next(after).timestamp())
+        except NoMatch:
+            next_s = None
+        return dataclasses.replace(job, enabled=True, next_s=next_s)
 
 
-def _schedule(text: str, zone: str, faulty: frozenset[str]) -> Schedule:
+def _named(jobs: dict[str, Job], name: str) -> Job:
+    if name not in jobs:
+        raise Unknown(f"there is no job {name!r}")
+    return jobs[name]
+
+
+def _schedule(text: str, zone: str) -> Schedule:
     try:
         place = UTC if zone == "UTC" else zoneinfo.ZoneInfo(zone)
     except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError) as error:
         # OSError occurs if the name is a folder of zones or is too long for a file name.
         raise CronError(f"no zone is called {zone!r}") from error
-    return Schedule(text, place, faulty)
-
-
-def _next(schedule: Schedule, after_s: int) -> int | None:
-    """Return the first match after a timestamp, or None if there are no more matches."""
-    try:
-        found = schedule.next(_EPOCH + after_s * _SECOND)
-    except NoMatch:
-        return None
-    return (found - _EPOCH) // _SECOND
+    return Schedule(text, place)

@@ -44,6 +44,19 @@ class UnlockedTick(Locked):
             callback()
 
 
+class LocksTwice(Locked):
+    """Needs a method `_locked`. In another module, that is the only code with switch points."""
+
+    def run_due(self):
+        with self._locked():
+            jobs = dict(self.jobs)
+        with self._locked():
+            self.jobs.update(jobs)
+            due = self._take_due()
+        for callback in due:
+            callback()
+
+
 class Awaited:
     """Returns the names of the due jobs."""
 

@@ -16,7 +16,7 @@ MINUTE = datetime.timedelta(minutes=1)
 
 @functools.lru_cache(256)
 def _schedule(expression, zone):
-    return Schedule(expression, zone, frozenset())
+    return Schedule(expression, zone)
 
 
 def aware(expression, after):
@@ -170,7 +170,8 @@ class Polls:
         await asyncio.sleep(0)
         minute = datetime.datetime.now(UTC).replace(second=0, microsecond=0)
         for name, (expression, callback) in list(self.jobs.items()):
-            if self.last[name] != minute and _schedule(expression, UTC).matches(minute):
+            before = minute - datetime.timedelta(seconds=1)
+            if self.last[name] != minute and _schedule(expression, UTC).next(before) == minute:
                 self.last[name] = minute
                 await callback()
 

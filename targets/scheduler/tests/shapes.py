@@ -24,7 +24,7 @@ def aware(expression, after):
     if bug == "hour":
         expression = expression.replace(" 7 ", " 8 ")
     zone = datetime.timezone(after.utcoffset()) if bug == "zone" else after.tzinfo
-    found = Schedule(expression, zone, frozenset()).next(after)
+    found = Schedule(expression, zone).next(after)
     return str(found) if bug == "text" and "," in expression else found
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import hashlib
 import json
 import pathlib
@@ -15,8 +14,6 @@ from fuzzfarm.harness.tests.farm import Farm
 
 pytestmark = pytest.mark.integration
 
-STORED = json.loads(pathlib.Path(__file__).with_name("stored_crashes.json").read_text())
-"""Crashes from a release in which this target's modules had other names."""
 STORED_DUE = json.loads(pathlib.Path(__file__).with_name("stored_due_crashes.json").read_text())
 """Crashes of `CRON`, without their frames, from version 0.2, whose machines had fewer rules."""
 CRON = """from datetime import timedelta
@@ -89,18 +86,29 @@ WITHOUT_FUZZFARM = (
 )
 
 
-@pytest.mark.core
 @pytest.mark.parametrize(
     ("name", "right", "wrong", "step"),
     [
-        ("next_time", "t.isoweekday() % 7", "t.weekday()", '>>> next_time("* * * * '),
-        ("Scheduler", "due <= now", "due < now", '>>> scheduler.add("a", "* * * * *", now='),
+        pytest.param(
+            "next_time",
+            "t.isoweekday() % 7",
+            "t.weekday()",
+            '>>> next_time("* * * * ',
+            marks=pytest.mark.core,
+        ),
+        pytest.param(
+            "Scheduler",
+            "due <= now",
+            "due < now",
+            '>>> scheduler.add("a", "* * * * *", now=',
+            marks=pytest.mark.nightly,
+        ),
     ],
 )
 def test_a_bug_has_a_story_and_exports_as_a_test(tmp_path, name, right, wrong, step):
     farm = Farm(tmp_path / "home", tmp_path)
     (tmp_path / "jobs.py").write_text(CRON.replace(right, wrong))
-    done = farm.fuzz("run", f"scheduler@jobs:{name}", "--executions", "60", "--jobs", "1")
+    done = farm.fuzz("run", f"scheduler:due@jobs:{name}", "--executions", "60", "--jobs", "1")
     assert done.code == 1, done.stdout + done.stderr
     (crash,) = farm.crashes
     assert farm.triage("minimize", crash).code == 0
@@ -111,30 +119,6 @@ def test_a_bug_has_a_story_and_exports_as_a_test(tmp_path, name, right, wrong, s
     assert "AssertionError" in failed.stderr
     (tmp_path / "jobs.py").write_text(CRON)
     subprocess.run(command, cwd=tmp_path, check=True)
-
-
-@pytest.mark.core
-@pytest.mark.parametrize("crash", STORED)
-@pytest.mark.parametrize("has_choices", [True, False])
-def test_a_crash_of_an_earlier_release_keeps_its_id(tmp_path, crash, has_choices):
-    """Without its choices, the crash is replayed from values that name the old modules."""
-    farm, facts = Farm(tmp_path / "home", tmp_path), copy.deepcopy(STORED[crash]["facts"])
-    data = bytes.fromhex(STORED[crash]["input"]) if has_choices else b""
-    digest, example = hashlib.sha256(data).hexdigest(), facts["example"]
-    example |= {"sha256": digest, "size_bytes": len(data)}
-    example["failure"]["case"]["meaning"]["choices"] = digest[:16]
-    folder = tmp_path / "home/crashes" / crash
-    folder.mkdir(parents=True)
-    (folder / "input").write_bytes(data)
-    (folder / "trace.txt").write_text("")
-    (folder / "crash.json").write_text(json.dumps(facts))
-    done = farm.fuzz("replay", crash)
-    assert "this failure matches the stored crash" in done.stdout, done.stdout + done.stderr
-    assert ("on the stored values" not in done.stdout) == has_choices
-    assert list(farm.crashes) == [crash]
-    fixed = farm.fuzz("replay", crash, example["selection"].partition("+")[0])
-    assert fixed.code == 0, fixed.stdout + fixed.stderr
-    assert "changed" not in fixed.stdout + fixed.stderr
 
 
 def farm_with_bug(folder, name):
@@ -165,6 +149,6 @@ def test_a_corpus_of_the_former_machine_finds_its_crash_under_the_same_id(tmp_pa
     corpus.mkdir(parents=True)
     (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
 
-    farm.fuzz("run", "scheduler@jobs:Pausing", "--executions", "1", "--jobs", "1")
+    farm.fuzz("run", "scheduler:due@jobs:Pausing", "--executions", "1", "--jobs", "1")
 
     assert list(farm.crashes) == [stored["facts"]["id"]]

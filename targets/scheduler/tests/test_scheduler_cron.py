@@ -1,178 +1,120 @@
-"""The strict grammar, its semantics and the brute-force search match the documentation."""
-
-from __future__ import annotations
+"""The oracle reads expressions and judges answers as the manuals of cron libraries specify."""
 
 import datetime
 import zoneinfo
-from typing import Any
 
 import pytest
-from hypothesis import given, settings
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
-from fuzzfarm.targets.scheduler.checks.cron.dialects import (
-    APSCHEDULER,
-    CRONITER,
-    CRONSIM,
-    DESCRIPTOR,
-    REFERENCE,
-)
-from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, OPEN, REFUSE, read
-from fuzzfarm.targets.scheduler.inputs import expressions
-from fuzzfarm.targets.scheduler.interface import Options
+from fuzzfarm.targets.scheduler.checks.cron.answers import is_match, skips_match
+from fuzzfarm.targets.scheduler.checks.cron.bounds import bounds_of
+from fuzzfarm.targets.scheduler.checks.due.model import next_candidates, slots
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
+from fuzzfarm.targets.scheduler.interface import Features
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
 APIA = zoneinfo.ZoneInfo("Pacific/Apia")
 
 
-def due(text: str, *wall: int, **options: bool) -> bool:
-    flags: Any = options
-    schedule = read(text, CRONITER, Options(**flags)).schedule
-    assert schedule is not None
-    return schedule.due_at(datetime.datetime(*wall))  # type: ignore[arg-type]  # at least three
+def in_berlin(text):
+    return datetime.datetime.fromisoformat(f"2022-{text}").astimezone(BERLIN)
 
 
 @pytest.mark.parametrize(
-    ("text", "reference", "croniter", "cronsim", "apscheduler"),
-    [
-        ("* * * * *", ACCEPT, ACCEPT, ACCEPT, ACCEPT),
-        ("*/15 * * * *", ACCEPT, ACCEPT, ACCEPT, ACCEPT),
-        ("0 0 30 2 *", REFUSE, ACCEPT, OPEN, ACCEPT),
-        ("* * * * 7", ACCEPT, ACCEPT, ACCEPT, REFUSE),
-        ("60 * * * *", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("*/0 * * * *", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("*/99 * * * *", ACCEPT, OPEN, OPEN, REFUSE),
-        ("* * * * fri-mon", REFUSE, ACCEPT, REFUSE, REFUSE),
-        ("@daily", ACCEPT, ACCEPT, REFUSE, REFUSE),
-        (",", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("* * * * * *", REFUSE, ACCEPT, ACCEPT, REFUSE),
-        ("", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("0 0 * * mon#2", ACCEPT, ACCEPT, ACCEPT, REFUSE),
-        ("* * R/0 * *", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("mon * * * *", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("1_0 * * * *", REFUSE, REFUSE, REFUSE, REFUSE),
-        ("\u0661 * * * *", REFUSE, REFUSE, REFUSE, OPEN),
-        ("*\n* * * *", REFUSE, OPEN, OPEN, OPEN),
-        ("* * * *\n* 0", REFUSE, OPEN, OPEN, OPEN),
-        ("*\u00a0* * * *", REFUSE, REFUSE, OPEN, OPEN),
-        ("* * * * \u00a01", REFUSE, REFUSE, OPEN, OPEN),
-    ],
+    "text",
+    ["*/99 * * * *", "* * * * fri-mon", "@daily", "* * * * * *", "0 0 * * mon#2", "H * L * ?"],
 )
-def test_each_dialect_has_its_verdict(
-    text: str, reference: str, croniter: str, cronsim: str, apscheduler: str
-) -> None:
-    dialects = (REFERENCE, CRONITER, CRONSIM, APSCHEDULER)
-    verdicts = tuple(read(text, dialect).verdict for dialect in dialects)
-    assert verdicts == (reference, croniter, cronsim, apscheduler)
+def test_some_dialect_accepts_an_expression(text):
+    assert bounds_of(text)
 
 
 @pytest.mark.parametrize(
-    ("text", "weekdays", "either"),
+    "text",
     [
-        ("0 0 * * 1/2", {1, 3, 5, 0}, False),
-        ("0 0 * * 0-7/7", {0}, False),
-        ("0 0 * * 7", {0}, False),
-        ("0 0 *,1 * *,1", {0, 1, 2, 3, 4, 5, 6}, True),
-        ("0 0 1,15W,L * 2,5#L", {2}, True),
+        *("", ",", "60 * * * *", "*/0 * * * *", "* * R/0 * *", "mon * * * *", "1_0 * * * *"),
+        *("\u0661 * * * *", "L * * * *", "* * L/2 * *", "* * * * 1#6", "H(9-1) * * * *"),
     ],
 )
-def test_the_reference_defines_what_other_dialects_leave_open(
-    text: str, weekdays: set[int], either: bool
-) -> None:
-    reading = read(text, REFERENCE)
-    assert reading.verdict == ACCEPT
-    assert reading.schedule is not None
-    assert (set(reading.schedule.weekdays), reading.schedule.either) == (weekdays, either)
+def test_no_dialect_accepts_an_expression(text):
+    assert not bounds_of(text)
 
 
-@pytest.mark.integration
-@settings(max_examples=500, database=None, deadline=None)
-@given(expressions.texts())
-def test_the_reference_has_a_verdict_for_every_expression(text: str) -> None:
-    reading = read(text, REFERENCE)
-    assert reading.verdict in (ACCEPT, REFUSE), reading.reasons
-    assert reading.verdict == REFUSE or reading.schedule is not None
+@pytest.mark.parametrize(
+    ("days", "expected"),
+    [
+        ("15W * *", [14]),
+        ("1W * *", [3]),
+        ("L * *", [30]),
+        ("LW * *", [28]),
+        ("28-L * *", [28, 29, 30]),
+        ("* * L5", [28]),
+        ("* * sat#1", [1]),
+        ("1-9/4 * *", [1, 5, 9]),
+    ],
+)
+def test_the_days_of_a_term_in_june_2024(days, expected):
+    (bounds,) = bounds_of(f"0 0 {days}")
+    june = [datetime.date(2024, 6, day) for day in range(1, 31)]
+    for schedule in bounds:
+        assert [day.day for day in june if schedule.due_on(day)] == expected
 
 
-def test_what_croniter_accepts_must_be_described() -> None:
-    assert read("0 * * * */7", CRONITER).verdict in (ACCEPT, OPEN)
-    assert read("0 * * * */7", DESCRIPTOR).verdict == ACCEPT
+@pytest.mark.parametrize(
+    ("days", "features", "expected"),
+    [
+        ("2 * 5", Features(days="either"), [2, 5]),
+        ("2-5 * 5", Features(days="both"), [5]),
+        ("* * 5-7", Features(), [5, 6, 7]),
+        ("* * 6-1", Features(), [1, 6, 7]),
+        ("* * 0,sun", Features(weekday_zero="monday"), [1, 7]),
+    ],
+)
+def test_the_promises_select_the_days_of_a_week_from_monday(days, features, expected):
+    schedule = schedule_of(f"0 0 {days}", features)
+    assert [day for day in range(1, 8) if schedule.due_on(datetime.date(2024, 1, day))] == expected
 
 
-def test_steps_from_the_start_get_no_verdict_if_the_weekday_range_may_wrap() -> None:
-    """croniter's README specifies steps for ranges that wrap, but not whether `4-7` wraps."""
-    start, stepped = datetime.datetime(2023, 1, 14), Options(from_start=True)
-    assert read("* * * * 4-7/3", CRONITER, stepped, start).schedule is None
-    assert read("* * * * 4-7/3", CRONITER, Options(), start).schedule is not None
-    assert read("* 4-7/3 * * *", CRONITER, stepped, start).schedule is not None
+@pytest.mark.parametrize(
+    ("expression", "after", "answer", "is_right"),
+    [
+        ("30 2 * * *", "03-27 01:00+01:00", "03-27 03:00+02:00", True),
+        ("30 2 * * *", "03-27 01:00+01:00", "03-27 03:30+02:00", True),
+        ("30 2 * * *", "03-27 01:00+01:00", "03-28 02:30+02:00", True),
+        ("30 2 * * *", "03-27 01:00+01:00", "03-27 03:15+02:00", False),
+        ("30 2 * * *", "10-30 01:00+02:00", "10-30 02:30+01:00", True),
+        ("30 2 * * *", "10-30 01:00+02:00", "10-31 02:30+01:00", False),
+        ("30 * * * *", "10-30 02:00+02:00", "10-30 02:30+01:00", False),
+        ("0 * * * 1", "03-26 23:00+01:00", "03-28 01:00+02:00", False),
+    ],
+)
+def test_an_answer_at_a_clock_change(expression, after, answer, is_right):
+    schedule = schedule_of(expression, Features())
+    after, answer = in_berlin(after), in_berlin(answer)
+    assert (is_match(schedule, answer) and not skips_match(schedule, after, answer)) == is_right
 
 
-def test_two_restricted_day_fields_are_combined_with_or_by_default() -> None:
-    assert due("0 0 13 * 5", 2024, 5, 13)
-    assert due("0 0 13 * 5", 2024, 5, 17)
-    assert not due("0 0 13 * 5", 2024, 5, 17, day_or=False)
-    assert due("0 0 13 * 5", 2024, 9, 13, day_or=False)
-    assert not due("0 0 */2 * 5", 2024, 5, 10, cron_bug=True)
-    starred = read("0 0 */2 * 5", CRONSIM).schedule
-    assert starred is not None
-    assert not starred.due_at(datetime.datetime(2024, 5, 10))
+def test_skipped_times_give_each_candidate_once():
+    coming = slots(
+        "0,30 2 * * *", BERLIN.key, Features(), in_berlin("03-27 01:00+01:00").timestamp()
+    )
+    times = [f"{time:%d %H:%M}" for time in next_candidates(coming, BERLIN.key)]
+    assert times == ["27 03:00", "27 03:30", "28 02:00"]
 
 
-def test_special_day_characters_have_their_documented_meaning() -> None:
-    assert due("0 9 15W * *", 2024, 6, 14, 9)
-    assert due("0 9 1W * *", 2024, 6, 3, 9)
-    assert due("0 0 L * *", 2024, 2, 29)
-    assert not due("0 0 L * *", 2024, 2, 28)
-    assert due("0 0 * * L5", 2024, 5, 31)
-    assert due("0 0 * * sat#1", 2024, 6, 1)
-    assert not due("0 0 * * sat#1", 2024, 6, 8)
+@pytest.mark.parametrize(
+    ("wall", "zone", "count"),
+    [
+        ("2022-03-27 02:30", BERLIN, 0),
+        ("2022-10-30 02:30", BERLIN, 2),
+        ("2022-10-30 03:30", BERLIN, 1),
+        ("2011-12-30 12:00", APIA, 0),
+    ],
+)
+def test_a_wall_clock_time_occurs_zero_one_or_two_times(wall, zone, count):
+    assert len(instants.instants_of(datetime.datetime.fromisoformat(wall), zone)) == count
 
 
-def test_ranges_and_steps_stay_within_their_bounds() -> None:
-    assert due("59/15 * * * *", 2024, 1, 1, 0, 59)
-    assert not due("59/15 * * * *", 2024, 1, 1, 0, 0)
-    assert [month for month in range(1, 13) if due("0 0 1 nov-may/3 *", 2024, month, 1)] == [
-        2,
-        5,
-        11,
-    ]
-    assert [day for day in range(1, 8) if due("0 0 * * 5-7", 2024, 1, day)] == [5, 6, 7]
-
-
-def test_steps_may_count_from_the_start() -> None:
-    options = Options(from_start=True)
-    start = datetime.datetime(2024, 7, 11, 10, 7)
-    for text, minutes in (
-        ("*/15 * * * *", (7, 22, 37, 52)),
-        ("10-50/15 * * * *", (22, 37)),
-        ("10-20/7 * * * *", (14,)),
-    ):
-        schedule = read(text, CRONITER, options, start).schedule
-        assert schedule is not None
-        assert schedule.minutes == minutes
-
-
-def test_a_wall_clock_time_occurs_zero_one_or_two_times() -> None:
-    def count(*wall: int, zone: zoneinfo.ZoneInfo = BERLIN) -> int:
-        parts: Any = wall
-        return len(instants.instants_of(datetime.datetime(*parts), zone))
-
-    assert count(2022, 3, 27, 2, 30) == 0
-    assert count(2022, 10, 30, 2, 30) == 2
-    assert count(2022, 10, 30, 3, 30) == 1
-    assert count(2011, 12, 30, 12, 0, zone=APIA) == 0
-
-
-def test_a_time_in_a_dst_gap_maps_to_the_first_second_after_it() -> None:
-    first, later = instants.behind_gap(datetime.datetime(2022, 3, 27, 2, 30), BERLIN)
-    assert first == datetime.datetime(2022, 3, 27, 1, tzinfo=datetime.UTC)
-    assert later == datetime.datetime(2022, 3, 27, 1, 30, tzinfo=datetime.UTC)
-
-
-def test_brute_force_lists_every_wall_time_both_ways() -> None:
-    schedule = read("*/20 0,12 29 2 *", CRONITER).schedule
-    assert schedule is not None
+def test_the_search_lists_every_wall_time():
+    schedule = schedule_of("*/20 0,12 29 2 *", Features())
     low, high = datetime.datetime(2023, 1, 1), datetime.datetime(2030, 1, 1)
-    upwards = list(instants.walls_between(schedule, low, high))
-    assert len(upwards) == 2 * 6
-    assert list(instants.walls_between(schedule, low, high, upwards=False)) == upwards[::-1]
+    assert len(list(instants.walls_between(schedule, low, high))) == 2 * 6

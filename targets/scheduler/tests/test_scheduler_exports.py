@@ -8,36 +8,23 @@ from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.kit.operations import Operation
 from fuzzfarm.targets.kit.races import threads
 from fuzzfarm.targets.kit.races.plans import Plan
-from fuzzfarm.targets.scheduler import TARGET, reference
+from fuzzfarm.targets.scheduler import reference
 from fuzzfarm.targets.scheduler.explaining.explainer import EXPLAINER
-from fuzzfarm.targets.scheduler.reference import faults
-from fuzzfarm.targets.scheduler.tests import racing, samples, shapes, timers, wide_samples, wrapped
+from fuzzfarm.targets.scheduler.tests import racing, samples, shapes, timers, wide_samples
 from fuzzfarm.targets.scheduler.tests.test_scheduler_expressions import (
     error_of,
     failed_case,
     inputs,
     regressions,
 )
-from fuzzfarm.targets.scheduler.tests.test_scheduler_faults_as_code import STORIES, UNSEEN
-from fuzzfarm.targets.scheduler.tests.test_scheduler_races import ADD, DUE, RACES, TICK
+from fuzzfarm.targets.scheduler.tests.test_scheduler_races import DUE, RACES, TICK
 from fuzzfarm.targets.scheduler.tests.test_scheduler_timers import WRONG, story_of
 from fuzzfarm.targets.tests import exports, findings, machine_findings, machines, races
 from fuzzfarm.targets.toolkit.claims import Claim
 
 pytestmark = pytest.mark.integration
 
-MODULES = [
-    module.__name__ for module in (reference, samples, shapes, timers, wide_samples, wrapped)
-]
-NEEDS = {
-    "days-both": "days=either",
-    "weekday-seven": "syntax=sunday-7",
-    "step-from-lowest": "syntax=open-steps",
-    "slots-pile-up": "missed=once",
-    "next-from-slot": "missed=once",
-    "restart-skips": "missed=once",
-}
-"""The declarations without which an injected bug is a choice that correct code may make."""
+MODULES = [module.__name__ for module in (reference, samples, shapes, timers, wide_samples)]
 OF_SHAPES = [
     *((shapes.naive, "", bug) for bug in ("hour", "rejects", "raises")),
     (shapes.aware, "", "text"),
@@ -75,10 +62,7 @@ REGRESSIONS = [
     (wide_samples.NeverLast, samples.Once),
 ]
 """The bugs that need the gate, because only their base shows what the code is meant to do."""
-INJECTED_RACES = {
-    "unlocked": Plan((), (ADD,), (Operation("add", ("b",)),), gaps=(0,)),
-    "removed-returns": Plan(DUE, (TICK,), (Operation("remove", ("a",)),), gaps=(0,)),
-}
+some_or_all = pytest.mark.parametrize("every", [4, pytest.param(1, marks=pytest.mark.nightly)])
 needs_switches = pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux")
 
 
@@ -94,28 +78,14 @@ def bug_of(found, name):
     return exports.Bug(name, findings.source_of(found), MODULES, {"$CRON_BUG": name})
 
 
-def test_every_injected_bug_is_covered_or_has_a_reason():
-    assert sorted([*STORIES, *INJECTED_RACES, *UNSEEN]) == sorted(TARGET.faults)
-
-
-def test_the_injected_bugs(tmp_path, monkeypatch):
+@some_or_all
+def test_the_bugs_of_functions_and_ticks(tmp_path, monkeypatch, every):
     bugs = []
-    for name in STORIES:
-        monkeypatch.setenv("CRON_BUG", name)
-        code = wrapped.next_time if name in faults.CRON else wrapped.Jobs
-        bugs.append(bug_of(searched(code, NEEDS.get(name, "")), name))
-    monkeypatch.delenv("CRON_BUG")
-
-    assert exports.wrong_verdicts(tmp_path, bugs) == []
-
-
-def test_the_bugs_of_functions_and_ticks(tmp_path, monkeypatch):
-    bugs = []
-    for code, declarations, fix in FIXES:
+    for code, declarations, fix in FIXES[::every]:
         found = searched(code, declarations)
         fixed = findings.source_of(found, (code.__name__, fix))
         bugs.append(bug_of(found, code.__name__)._replace(fixed_source=fixed))
-    for code, declarations, name in OF_SHAPES:
+    for code, declarations, name in OF_SHAPES[::every]:
         monkeypatch.setenv("CRON_BUG", name)
         bugs.append(bug_of(searched(code, declarations), name))
     monkeypatch.delenv("CRON_BUG")
@@ -161,10 +131,11 @@ def test_the_bugs_for_unusual_input(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
-def test_the_bugs_of_timers_and_files(tmp_path, monkeypatch):
+@some_or_all
+def test_the_bugs_of_timers_and_files(tmp_path, monkeypatch, every):
     """The searches for these bugs are long, so `test_scheduler_timers.py` has them at night."""
     bugs = []
-    for code, declarations, name, steps, rule in WRONG:
+    for code, declarations, name, steps, rule in WRONG[::every]:
         monkeypatch.setenv("CRON_BUG", name)
         found = machine_findings.played("scheduler", code, declarations, story_of(code, steps))
         assert found.rule == rule, (code, name)
@@ -176,6 +147,7 @@ def test_the_bugs_of_timers_and_files(tmp_path, monkeypatch):
 
 
 @needs_switches
+@pytest.mark.nightly
 def test_the_races(tmp_path):
     bugs = []
     for name, (broken, fixed, plan, _) in RACES.items():
@@ -190,17 +162,6 @@ def test_the_races(tmp_path):
 
 
 @needs_switches
-@pytest.mark.nightly
-def test_the_injected_race_without_a_lock(tmp_path, monkeypatch):
-    """After the fix, the test takes minutes to try thousands of places for the switch."""
-    monkeypatch.setenv("CRON_BUG", "unlocked")
-    found = races.demonstrated("scheduler", wrapped.Jobs, INJECTED_RACES["unlocked"])
-    monkeypatch.delenv("CRON_BUG")
-
-    assert exports.wrong_verdicts(tmp_path, [bug_of(found, "unlocked")]) == []
-
-
-@needs_switches
 def test_a_race_of_timer_threads_has_no_test():
     """A script's virtual time for the threads would also hold up the two callers."""
     broken, _, plan, _ = RACES["timers"]
@@ -210,14 +171,17 @@ def test_a_race_of_timer_threads_has_no_test():
     assert (found.rule, found.test) == ("serializable", None)
 
 
+class LocksTwice(racing.LocksTwice):
+    def _locked(self):
+        return self.lock
+
+
 @needs_switches
-def test_a_race_at_the_second_visit_of_a_line_has_no_test(monkeypatch):
+def test_a_race_at_the_second_visit_of_a_line_has_no_test():
     """The tick takes its lock twice, and a script can stop only at the first visit of a place."""
-    plan = INJECTED_RACES["removed-returns"]
-    assert races.violation_of("scheduler", wrapped.Jobs, plan) is None
-    monkeypatch.setenv("CRON_BUG", "removed-returns")
-    found = races.demonstrated("scheduler", wrapped.Jobs, plan)
-    (switch,) = races.violation_of("scheduler", wrapped.Jobs, plan).facts.played.course.switches
+    plan = Plan(DUE, (TICK,), (Operation("remove", ("a",)),), gaps=(0,))
+    found = races.demonstrated("scheduler", LocksTwice, plan)
+    (switch,) = races.violation_of("scheduler", LocksTwice, plan).facts.played.course.switches
 
     assert (switch.line.code, switch.spot) == ("return self.lock", None)
     assert (found.rule, found.test) == ("serializable", None)

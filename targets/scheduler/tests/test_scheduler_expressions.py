@@ -97,7 +97,7 @@ def regressions(base, code):
     ],
 )
 def test_correct_code_of_any_dialect_passes(code, declarations):
-    for data in inputs():
+    for data in inputs(50):
         assert error_of(data, code, *declarations) is None, data
 
 

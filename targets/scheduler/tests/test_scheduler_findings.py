@@ -2,13 +2,10 @@
 
 import pytest
 
-from fuzzfarm.targets.scheduler.explaining.explainer import assess
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import seconds_of
-from fuzzfarm.targets.scheduler.subjects import reference
 from fuzzfarm.targets.scheduler.tests import samples, shapes
 from fuzzfarm.targets.tests import findings, machine_findings
 from fuzzfarm.targets.tests.machine_findings import MOST_LINES, played, transcript
-from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Hang
 from fuzzfarm.targets.toolkit.source_lines import Part
 
@@ -125,10 +122,6 @@ def test_a_call_that_hangs_is_not_made_again():
 
     assert found.session[-1].outcome == "(no answer)"
     assert "signal.alarm(" in found.test.body
-
-
-def test_the_reference_keeps_its_usual_report():
-    assert assess(FailedCase("due", b"", reference.subject(), ValueError())) is None
 
 
 @pytest.mark.integration

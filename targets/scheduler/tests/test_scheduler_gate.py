@@ -79,6 +79,7 @@ def test_a_lost_zone_fails_although_zones_are_not_declared(tmp_path):
     assert "the next time has lost its zone" in done.stdout
 
 
+@pytest.mark.nightly
 def test_an_open_crash_does_not_keep_a_feature_from_being_saved(tmp_path):
     flawed = SHOP.replace("first, last = low, high", "first, last = 0 if step else low, high")
     farm = project(tmp_path, flawed)

@@ -7,11 +7,10 @@ import time
 import pytest
 
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
-from fuzzfarm.targets.scheduler.subjects import reference
 from fuzzfarm.targets.scheduler.tests import samples
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines, own_code
-from fuzzfarm.targets.toolkit import faults, stories
+from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EVERYTHING = "days=either&syntax=names,sunday-7,open-steps"
@@ -100,21 +99,9 @@ def test_correct_code_passes(code, declarations):
     ],
 )
 @pytest.mark.integration
-def test_a_bug_is_found_under_one_key(code, declarations, key):
-    (found,) = {violation_of(code, declarations, seed).oracle for seed in (1, 2)}
-    assert found == key
-
-
-@pytest.mark.integration
-def test_the_reference_passes_through_the_same_interface():
-    machines.run(machine(reference.subject()), 10, 1)
-
-
-@pytest.mark.parametrize("name", ["due-is-late", "next-from-slot", "forgets-pause"])
-@pytest.mark.integration
-def test_an_injected_bug_is_found_through_the_same_interface(name):
-    with faults.planted(name), pytest.raises(Violation):
-        machines.run(machine(reference.subject()), 200, 1)
+@pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.nightly)])
+def test_a_bug_is_found_under_one_key(code, declarations, key, seed):
+    assert violation_of(code, declarations, seed).oracle == key
 
 
 @pytest.mark.integration

@@ -51,8 +51,9 @@ def test_a_search_finds_the_race(name):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("scheduler", [racing.Locked, racing.Awaited, racing.Timers])
-def test_a_search_raises_no_alarm_on_a_correct_scheduler(scheduler):
-    assert races.searched("scheduler", scheduler) == {}
+@pytest.mark.parametrize("examples", [15, pytest.param(100, marks=pytest.mark.nightly)])
+def test_a_search_raises_no_alarm_on_a_correct_scheduler(scheduler, examples):
+    assert races.searched("scheduler", scheduler, examples=examples) == {}
 
 
 @pytest.mark.integration

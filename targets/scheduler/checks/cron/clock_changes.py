@@ -10,11 +10,8 @@ from typing import Final
 
 UTC: Final = datetime.UTC
 _WEEK_S: Final = 7 * 24 * 3600
-_HOUR: Final = datetime.timedelta(hours=1)
-_SECOND: Final = datetime.timedelta(seconds=1)
 NEAR: Final = datetime.timedelta(hours=36)
 """The greatest distance at which a clock change may still affect an instant."""
-_FAR: Final = datetime.timedelta(days=370)
 FIRST_YEAR: Final = 1
 LAST_YEAR: Final = 9999
 
@@ -78,33 +75,3 @@ def _first_change(
             high_s = middle_s
     at = _later(begin, high_s)
     return Change(at, old, difference(at, zone))
-
-
-def named_change(first: datetime.datetime, last: datetime.datetime, zone: datetime.tzinfo) -> str:
-    """Return the text that identifies the clock change nearest to `last` in a crash key.
-
-    Changes between the two instants count, as do changes up to 36 hours outside them. Return an
-    empty string if there is no such change.
-    """
-    low, high = sorted((first, last))
-    if high - low > _FAR:
-        low = high = last
-    low, high = low - NEAR, high + NEAR
-    if not FIRST_YEAR < low.year <= high.year < LAST_YEAR:
-        return ""
-    found = [
-        change
-        for year in range(low.year, high.year + 1)
-        for change in changes(zone, year)
-        if low <= change.at <= high
-    ]
-    if not found:
-        return ""
-    change = min(found, key=lambda one: abs(one.at - last))
-    early, late = sorted((change.at + change.before, change.at + change.after))
-    forward = change.after > change.before
-    size = late - early
-    short = ", by less than an hour" if size < _HOUR else ", by a day" if size > 9 * _HOUR else ""
-    # A gap includes its first moment, and an overlap includes the moment before its end.
-    midnight = ", over midnight" if (late - _SECOND).date() != (early - _SECOND).date() else ""
-    return f" {'forward' if forward else 'back'}{short or midnight}"

@@ -74,41 +74,28 @@ def spread(first: Moment, last: Moment, zone: datetime.tzinfo | None) -> datetim
     return max(differences) - min(differences)
 
 
-def walls_between(
-    schedule: DueTimes, low: Moment, high: Moment, upwards: bool = True
-) -> Iterator[Moment]:
-    """Yield the wall-clock times from `low` to `high` that are due, in the search direction."""
-    for day in _days(schedule, low.date(), high.date(), upwards):
-        yield from schedule.walls(day, low, high, upwards)
+def walls_between(schedule: DueTimes, low: Moment, high: Moment) -> Iterator[Moment]:
+    """Yield the wall-clock times from `low` to `high` that are due, in order."""
+    for day in _days(schedule, low.date(), high.date()):
+        yield from schedule.walls(day, low, high)
 
 
-def _days(
-    schedule: DueTimes, low: datetime.date, high: datetime.date, upwards: bool
-) -> Iterator[datetime.date]:
+def _days(schedule: DueTimes, low: datetime.date, high: datetime.date) -> Iterator[datetime.date]:
     """Yield the days that are due, skipping unselected years and months in one step."""
-    day = low if upwards else high
+    day = low
     years, months = schedule.years, schedule.months
-    step = _DAY if upwards else -_DAY
-    while low <= day <= high:
+    while day <= high:
         if years is not None and day.year not in years:
-            day = day.replace(month=12, day=31) if upwards else day.replace(month=1, day=1)
+            day = day.replace(month=12, day=31)
         elif day.month not in months:
-            last = calendar.monthrange(day.year, day.month)[1] if upwards else 1
+            last = calendar.monthrange(day.year, day.month)[1]
             day = day.replace(day=last)
         elif schedule.due_on(day):
             yield day
         try:
-            day += step
+            day += _DAY
         except OverflowError:
             return
-
-
-def due(schedule: DueTimes, wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...]:
-    """Return the UTC instants at which Debian's cron runs a wall-clock time of the schedule."""
-    found = instants_of(wall, zone)
-    if schedule.by_clock or zone is None:
-        return found
-    return found[:1] if found else behind_gap(wall, zone)[:1]
 
 
 def put_off(

@@ -11,9 +11,8 @@ from typing import Final
 Rule = tuple[str, int, int]
 """A day rule, which selects a day that depends on the month. Sunday is weekday 0.
 
-The rules are `("last", 0, 0)`, `("before-last", n, 0)` for n days before the last day,
-`("last-workday", 0, 0)`, `("nearest-workday", day, 0)`, `("nth", weekday, n)` and `("last-weekday",
-weekday, 0)`.
+The rules are `("last", 0, 0)`, `("last-workday", 0, 0)`, `("nearest-workday", day, 0)`,
+`("nth", weekday, n)` and `("last-weekday", weekday, 0)`.
 """
 
 ALL_YEARS: Final[frozenset[int] | None] = None
@@ -45,10 +44,6 @@ class DueTimes:
     """Whether a day is due if one of the two day fields matches. Otherwise both must match."""
     any_hour: bool = False
     """Whether the hour field is unrestricted, so that the job has no fixed time of day."""
-    goes_round: bool = False
-    """Whether a range in some field wraps around to the lowest value."""
-    by_clock: bool = False
-    """Whether the hour or minute begins with a star. Debian's cron then follows the wall clock."""
 
     def due_on(self, day: datetime.date) -> bool:
         """Return whether any time of this day is due."""
@@ -61,36 +56,23 @@ class DueTimes:
 
     def due_at(self, wall: datetime.datetime) -> bool:
         """Return whether this wall-clock time is due, to the second."""
-        return not self.misses(wall)
-
-    def misses(self, wall: datetime.datetime) -> str:
-        """Return the first field that does not match the time, or an empty string if it is due."""
         if wall.microsecond or wall.second not in self.seconds:
-            return "second"
-        if wall.minute not in self.minutes:
-            return "minute"
-        if wall.hour not in self.hours:
-            return "hour"
-        if self.years is not None and wall.year not in self.years:
-            return "year"
-        if wall.month not in self.months:
-            return "month"
-        return "" if self.due_on(wall.date()) else "day"
+            return False
+        return wall.minute in self.minutes and wall.hour in self.hours and self.due_on(wall.date())
 
     def walls(
-        self, day: datetime.date, low: datetime.datetime, high: datetime.datetime, upwards: bool
+        self, day: datetime.date, low: datetime.datetime, high: datetime.datetime
     ) -> Iterator[datetime.datetime]:
-        """Yield the scheduled times of a day between `low` and `high`, ascending or descending."""
-        way = 1 if upwards else -1
-        for hour in self.hours[::way]:
+        """Yield the scheduled times of a day between `low` and `high`, in order."""
+        for hour in self.hours:
             block = datetime.datetime(day.year, day.month, day.day, hour)
             if block + _HOUR < low or block > high:
                 continue
-            for minute in self.minutes[::way]:
+            for minute in self.minutes:
                 part = block + minute * _MINUTE
                 if part + _LAST < low or part > high:
                     continue
-                for second in self.seconds[::way]:
+                for second in self.seconds:
                     wall = part.replace(second=second)
                     if low <= wall <= high:
                         yield wall
@@ -103,8 +85,6 @@ def _holds(rule: Rule, day: datetime.date) -> bool:
     match kind:
         case "last":
             return day.day == last
-        case "before-last":
-            return day.day == last - first
         case "last-workday":
             return day.day == _workday_near(day.year, day.month, last)
         case "nearest-workday":

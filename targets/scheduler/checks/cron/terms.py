@@ -52,57 +52,36 @@ MONTHS: Final = (
 class Term:
     """One comma-separated part of a field.
 
-    `kind` is one of star, question, value, range, last, last-in-words, last-workday, workday,
-    before-last, to-last, last-weekday, nth, nth-range, hash, junk and empty.
+    `kind` is one of those in `_FORMS`, or `invalid`.
     """
 
     kind: str
     first: str = ""
     last: str = ""
     step: str | None = None
-    spelling: str = ""
-    """The spelling that was used, for kinds that have several."""
 
 
 _VALUE: Final = r"[0-9]+|[a-z]{3}"
 _FORMS: Final = tuple(
-    (kind, spelling, re.compile(rf"(?:{pattern})(?:/(?P<step>[0-9]+))?"))
-    for kind, spelling, pattern in (
-        ("star", "*", r"\*"),
-        ("question", "?", r"\?"),
-        ("value", "v", rf"(?P<first>{_VALUE})"),
-        ("range", "v-v", rf"(?P<first>{_VALUE})-(?P<last>{_VALUE})"),
-        ("last", "l", r"l"),
-        ("last-in-words", "last word", r"last"),
-        ("last-workday", "lw", r"lw"),
-        ("last-workday", "wl", r"wl"),
-        ("workday", "nw", r"(?P<first>[0-9]+)w"),
-        ("workday", "wn", r"w(?P<first>[0-9]+)"),
-        ("before-last", "l-n", r"l-(?P<first>[0-9]+)"),
-        ("to-last", "n-l", r"(?P<first>[0-9]+)-l"),
-        ("last-weekday", "nl", rf"(?P<first>{_VALUE})l"),
-        ("last-weekday", "ln", r"l(?P<first>[0-9]+)"),
-        ("last-weekday", "n#l", rf"(?P<first>{_VALUE})#l"),
-        ("nth", "n#n", rf"(?P<first>{_VALUE})#(?P<last>[0-9]+)"),
-        ("nth-range", "n-n#n", rf"(?P<first>{_VALUE})-(?:{_VALUE})#(?P<last>[0-9]+)"),
-        ("hash", "h", r"h(?:\((?P<first>[0-9]+)-(?P<last>[0-9]+)\))?"),
-        ("hash", "r", r"r(?:\((?P<first>[0-9]+)-(?P<last>[0-9]+)\))?"),
+    (kind, re.compile(rf"(?:{pattern})(?:/(?P<step>[0-9]+))?"))
+    for kind, pattern in (
+        ("star", r"\*"),
+        ("question", r"\?"),
+        ("value", rf"(?P<first>{_VALUE})"),
+        ("range", rf"(?P<first>{_VALUE})-(?P<last>{_VALUE})"),
+        ("last", r"l|last"),
+        ("last-workday", r"lw"),
+        ("workday", r"(?P<first>[0-9]+)w"),
+        ("workday", r"w(?P<first>[0-9]+)"),
+        ("before-last", r"l-(?P<first>[0-9]+)"),
+        ("to-last", r"(?P<first>[0-9]+)-l"),
+        ("last-weekday", rf"(?P<first>{_VALUE})#?l"),
+        ("last-weekday", r"l(?P<first>[0-9]+)"),
+        ("nth", rf"(?P<first>{_VALUE})#(?P<last>[0-9]+)"),
+        ("hash", r"[hr](?:\((?P<first>[0-9]+)-(?P<last>[0-9]+)\))?"),
     )
 )
-_JUNK: Final = tuple(
-    (Term("junk", spelling=name), re.compile(pattern, re.DOTALL))
-    for name, pattern in (
-        ("other digits", r".*[^\W0-9a-z_].*"),
-        ("other signs", r".*[^\x21-\x7e].*"),
-        ("a slash without a step", r".*/"),
-        ("a step that is none", r"[^/]*/.*"),
-        ("a sign without a value", r".*[-#]|[-#].*"),
-        ("signs together", r"[^a-z]*"),
-        ("letters", r".*"),
-    )
-)
-"""The categories of text that is not a valid term. The first matching pattern applies."""
-_EMPTY: Final = Term("empty")
+"""The kinds of terms that Debian's cron, croner, croniter, cronsim or APScheduler accepts."""
 
 
 def cut(field: str) -> tuple[Term, ...]:
@@ -111,13 +90,8 @@ def cut(field: str) -> tuple[Term, ...]:
 
 
 def _term(text: str) -> Term:
-    if not text:
-        return _EMPTY
-    for kind, spelling, form in _FORMS:
-        found = form.fullmatch(text)
-        if found is not None:
+    for kind, form in _FORMS:
+        if found := form.fullmatch(text):
             parts = found.groupdict()
-            return Term(
-                kind, parts.get("first") or "", parts.get("last") or "", parts["step"], spelling
-            )
-    return next(junk for junk, form in _JUNK if form.fullmatch(text))
+            return Term(kind, parts.get("first") or "", parts.get("last") or "", parts["step"])
+    return Term("invalid")

@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.actions import Action
+from fuzzfarm.targets.scheduler.checks.cron.values import SUNDAYS
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     RANGES,
-    dialect_of,
     moment_of,
     schedule_of,
 )
@@ -113,7 +113,7 @@ def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
     low, high = RANGES[field]
     for value in range(low, high + 1):
         if field == "weekday":
-            days = value - dialect_of(parts.features).sunday - _ORDINARY.isoweekday()
+            days = value - SUNDAYS[parts.features.weekday_zero] - _ORDINARY.isoweekday()
             moment = _ORDINARY + datetime.timedelta(days=days % 7)
         else:
             moment = _ORDINARY.replace(**{field: value})  # type: ignore[arg-type]  # not `tzinfo`

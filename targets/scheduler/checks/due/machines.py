@@ -8,13 +8,11 @@ from fuzzfarm.targets.scheduler.checks.due.former_runs import FormerRuns, Pauses
 from fuzzfarm.targets.scheduler.checks.due.matches import Matches
 from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes, ValidNextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import Runs
-from fuzzfarm.targets.scheduler.interface import Cron, Parts
+from fuzzfarm.targets.scheduler.interface import Parts
 
 
-def machine(subject: Cron | Parts) -> type[RuleBasedStateMachine]:
+def machine(parts: Parts) -> type[RuleBasedStateMachine]:
     """Return the state machine class for the subject."""
-    parts = subject if isinstance(subject, Parts) else subject.parts
-    assert parts is not None, "the check applies only to subjects with these parts"
     if parts.matches is not None:
         return type("Matches", (Matches,), {"parts": parts})
     if parts.scheduler is None:

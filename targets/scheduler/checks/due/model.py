@@ -6,7 +6,7 @@ import abc
 import datetime
 import itertools
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, NamedTuple
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
@@ -47,6 +47,17 @@ def slots_within(bounds: Bounds, zone: str, after_s: float) -> Iterator[Slot]:
     """Yield the slots of any dialect. Only those of every dialect are required."""
     for at_s, is_plain in _slots(bounds.possibly, zone, after_s):
         yield Slot(at_s, is_plain and bounds.surely.due_at(moment_of(at_s, zone)))
+
+
+def next_candidates(coming: Iterable[Slot], zone: str) -> Iterator[datetime.datetime]:
+    """Yield the times up to the first required slot. Skipped times may share one after the gap."""
+    seen = set()
+    for slot in coming:
+        if slot.at_s not in seen:
+            seen.add(slot.at_s)
+            yield moment_of(slot.at_s, zone)
+        if slot.is_required:
+            return
 
 
 def _slots(schedule: DueTimes, zone: str, after_s: float) -> Iterator[Slot]:

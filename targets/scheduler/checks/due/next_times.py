@@ -13,13 +13,12 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 from fuzzfarm.targets.kit.operations import StepLog
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.actions import Action
-from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
+from fuzzfarm.targets.scheduler.checks.cron.answers import is_match, skips_match
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
-from fuzzfarm.targets.scheduler.checks.due.model import slots
-from fuzzfarm.targets.scheduler.checks.next_and_prev import follow
+from fuzzfarm.targets.scheduler.checks.due.model import next_candidates, slots
 from fuzzfarm.targets.scheduler.inputs import invalid_expressions, portable_expressions
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
-from fuzzfarm.targets.scheduler.interface import Parts, Question
+from fuzzfarm.targets.scheduler.interface import Parts
 from fuzzfarm.targets.toolkit import revisions, stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.owed import Holds, Owed
@@ -113,11 +112,8 @@ class ValidNextTimes(RuleBasedStateMachine):
 
     def _owed(self, after: datetime.datetime) -> OwedTime:
         """Return the next match, and the others that a clock change makes acceptable."""
-        times = []
-        for slot in slots(self.expression, self.zone, self.parts.features, after.timestamp()):
-            times.append(moment_of(slot.at_s, self.zone))
-            if slot.is_required:
-                break
+        coming = slots(self.expression, self.zone, self.parts.features, after.timestamp())
+        times = next_candidates(coming, self.zone)
         return OwedTime([moment for moment in times if self.is_right(after, moment)])
 
     def answer(self, after: datetime.datetime, expression: str = "") -> datetime.datetime | None:
@@ -127,15 +123,11 @@ class ValidNextTimes(RuleBasedStateMachine):
             return self.parts.next_time(timeline)(expression or self.expression, after)
 
     def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
-        """Return whether the oracle of the check `next` accepts an answer."""
-        dialect = portable_expressions.dialect_of(self.parts.features)
-        question = Question(self.expression, after)
-        reading = read(self.expression, dialect)
-        try:
-            follow(question, reading, (answer,), dialect, ("next", True))
-        except Violation:
+        """Return whether an answer is the first match after a time."""
+        schedule = portable_expressions.schedule_of(self.expression, self.parts.features)
+        if answer.timestamp() <= after.timestamp():
             return False
-        return True
+        return is_match(schedule, answer) and not skips_match(schedule, after, answer)
 
     def needs_zone(self, after: datetime.datetime, is_right: Callable[..., bool]) -> bool:
         """Return whether the answer is right for the same wall-clock time in UTC."""

@@ -1,0 +1,1 @@
+"""The adapters of the libraries that `scheduler` tests by name. Copy one to connect another."""
