@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.functions.runtime import Response, Runtime
 from fuzzfarm.targets.functions.tokens import SERVICE
-from fuzzfarm.targets.sql.subjects.sqlite_queries import QUERIES, STEPS, TABLES
+from fuzzfarm.targets.sql.inputs.sqlite_queries import QUERIES, STEPS, TABLES
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -24,7 +24,6 @@ from fuzzfarm.targets.functions.reference.model import LARGEST_BYTES
 from fuzzfarm.targets.functions.reference.sandbox import STACK_BYTES, TICK_S, Sandbox
 from fuzzfarm.targets.functions.reference.service import Service
 from fuzzfarm.targets.scheduler.reference.clock import ManualClock
-from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.world.process import allow_many_files
 
@@ -135,7 +134,7 @@ def main() -> None:
         with contextlib.ExitStack() as stack:
             folder = given.folder or stack.enter_context(tempfile.TemporaryDirectory())
             _serve(given, pathlib.Path(folder), key)
-    except (OSError, OverflowError, sqlite3.Error, SchedulerError) as error:
+    except (OSError, OverflowError, sqlite3.Error) as error:
         parser.exit(2, f"cannot serve on port {given.port}: {error}\n")
 
 

@@ -199,7 +199,6 @@ sql.inputs.grammar_files              sql.notation  sql.inputs.notation
 sql.interface                         sql.implementation
 sql.reference.proxy_normalizer        mysql_proxy.reference.digests  sql.digests
 sql.reference.proxy_normalizer        sql.reference.digests
-sql.subjects                          sql.libraries
 sql.subjects.*                        sql.* for sql_metadata sqlglot_inputs sqlglot_jsonpath
 sql.subjects.*                        sql.* for sqlglot_layout sqlglot_optimize sqlglot_parse
 sql.subjects.*                        sql.* for sqlglot_trees sqlparse_format sqlparse_groups

@@ -106,9 +106,7 @@ FORMATS: Final = {
     "http": _of_formats("http1"),
     "http-request": _of_formats("http1", "REQUESTS"),
     "json": _of_formats("json"),
-    "jsonpath": Format(
-        "sql.subjects.sqlglot_jsonpath_inputs:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text
-    ),
+    "jsonpath": Format("sql.inputs.jsonpaths:GRAMMAR", "sql/jsonpaths"),
     "msgpack": _of_formats("msgpack"),
     "multipart": _wrapped(_of_formats("multipart"), _mime_message),
     "mysql": Format("mysql.inputs.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),

@@ -86,7 +86,7 @@ def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) ->
         envs = folder / "envs"
         envs.mkdir()
         for found, fault in chosen:
-            home = folder / "home"
+            home = folder / f"{found.name}-{fault}"  # the folders of examples are cached by path
             home.mkdir()
             (home / "envs").symlink_to(envs)  # reuse compiled files for the next bug
             hunts.append(hunt(found, fault, registry, home, terms))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import pathlib
 from collections.abc import Callable
 
 from fuzzfarm.targets.functions.reference.model import SERVICE, Caller
 from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.triggers import Invoke
-from fuzzfarm.targets.scheduler.reference.disk import Disk
 from fuzzfarm.targets.scheduler.reference.errors import CronError
 from fuzzfarm.targets.scheduler.reference.scheduler import Firing, Scheduler
 from fuzzfarm.targets.toolkit import faults
@@ -18,12 +18,10 @@ class Schedules:
     """The scheduler jobs for a registry's functions. Calls that are due are passed to `queue`."""
 
     def __init__(
-        self, disk: Disk, clock: Callable[[], float], registry: Registry, queue: Invoke
+        self, folder: pathlib.Path, clock: Callable[[], float], registry: Registry, queue: Invoke
     ) -> None:
         # An injected bug that has the name of a scheduler bug is injected into the scheduler.
-        self.scheduler = Scheduler(
-            disk, lambda: int(clock()), self._fire, frozenset({faults.name()})
-        )
+        self.scheduler = Scheduler(folder, self._fire, clock)
         self._registry, self._queue = registry, queue
         self.follow()
 

@@ -20,34 +20,23 @@ from fuzzfarm.targets.functions.reference.registry import Registry
 from fuzzfarm.targets.functions.reference.schedule import Schedules
 from fuzzfarm.targets.functions.reference.triggers import Triggers
 from fuzzfarm.targets.functions.tokens import signing_key
-from fuzzfarm.targets.scheduler.reference.disk import Folder
 from fuzzfarm.targets.toolkit import faults
-
-
-class _Jobs(Folder):
-    """A job folder that skips syncing, like the runtime's databases, so that nothing waits for
-    disk.
-    """
-
-    def sync(self, name: str) -> None:
-        pass
-
-    def sync_names(self) -> None:
-        pass
 
 
 class Service:
     """A runtime that keeps its state in a folder. `key` verifies the tokens of its users."""
 
     def __init__(self, folder: pathlib.Path, key: str, around: Surroundings) -> None:
-        jobs = _Jobs(folder / "jobs")
+        folder.mkdir(parents=True, exist_ok=True)
         self._key = key
         self._around = around
         self.registry = Registry(folder / "functions.sqlite")
         self.triggers = Triggers(around, self.registry, self._call)
         self.database = Database(folder / "rows.sqlite", self.triggers.committed)
         self.invoker = Invoker(around, self.registry, self.database)
-        self.schedules = Schedules(jobs, around.clock, self.registry, self.triggers.queue)
+        self.schedules = Schedules(
+            folder / "jobs", around.clock, self.registry, self.triggers.queue
+        )
         for function in () if faults.on("restart-forgets-secrets") else self.registry.all():
             self.invoker.redactor.learn(function.config["environment"])
 

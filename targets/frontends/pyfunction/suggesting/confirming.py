@@ -46,7 +46,7 @@ def _uses_the_root(fit: Fit) -> bool:
 
 
 def _recognizes_modules(fit: Fit) -> bool:
-    return bool(fit.subject.verdicts(_MODULE) != fit.subject.verdicts(b"\xff is no module"))
+    return bool(fit.subject.accepts(_MODULE) != fit.subject.accepts(b"\xff is no module"))
 
 
 def _keeps_and_deletes(fit: Fit) -> bool:
