@@ -19,16 +19,13 @@ _FREEZES_ALL_DICTIONARIES: Final = sys.version_info >= (3, 14)
 
 
 def begin() -> None:
-    """Enable the code caches and make garbage collection rare.
+    """Enable the code cache and make garbage collection rare.
 
     Call this before any large import.
     """
     gc.set_threshold(YOUNG)
     atexit.register(gc.freeze)  # otherwise Python scans all objects several times at exit
     code_cache.keep()
-    from fuzzfarm.harness.workers.instrumentation import dataclass_cache
-
-    dataclass_cache.keep()
 
 
 def loaded() -> None:

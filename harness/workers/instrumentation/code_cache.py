@@ -38,8 +38,6 @@ INSTRUMENTED: Final = "instrumented"
 """The name of the subfolder with patched functions."""
 COMPILED: Final = "compiled"
 """The name of the subfolder with the code of modules, by their content."""
-METHODS: Final = "methods"
-"""The name of the subfolder that `dataclass_cache` uses."""
 BRING: Final = "bring"
 """The name of the folder, in a pinned environment, with links to the packages that the farm
 supplies.
@@ -187,7 +185,7 @@ def used(path: pathlib.Path) -> None:
 def expiring_folders() -> Iterator[pathlib.Path]:
     """Yield the folders whose files are deleted once they have been unused for `UNUSED_S`."""
     for root in dict.fromkeys(filter(None, (folder(), portable_folder()))):
-        yield from (root / part for part in (INSTRUMENTED, COMPILED, METHODS, SEEDS, LISTINGS))
+        yield from (root / part for part in (INSTRUMENTED, COMPILED, SEEDS, LISTINGS))
         # If PYTHONPYCACHEPREFIX is set, the bytecode belongs to the user.
         if not os.environ.get("PYTHONPYCACHEPREFIX"):
             yield root / "bytecode"
