@@ -253,7 +253,7 @@ class Engine:
     None means that it never can.
     """
     not_exportable: str = "an input for an external program"
-    """A description of this engine's inputs if they cannot be exported as a stand-alone Python
+    """A description of this engine's inputs if they cannot be exported as a Python
     test, and otherwise empty.
     """
     rank: Callable[[Selected, Failure, bytes], bytes] | None = None

@@ -139,16 +139,16 @@ def test_each_kind_of_check_is_awaited_and_its_failure_is_confirmed(farm: Farm) 
 
 @pytest.mark.integration
 def test_a_crash_is_minimized_exported_and_covered(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """The exported test fails with the subject's error, without the farm."""
+    """The exported test fails with the subject's error."""
     farm.fuzz("run", "queue:read", "--executions", "3", "--jobs", "1")
     (crash,) = farm.crashes
     assert farm.triage("minimize", crash).code == 0
     assert (farm.home / "crashes" / crash / "input").read_bytes() == b"!"
     exported = farm.triage("export", "--format", "pytest", crash)
     (tmp_path / "test_exported.py").write_text(exported.stdout)
-    command = [sys.executable, "-m", "pytest", "-q", "test_exported.py"]
+    command = [sys.executable, "-m", "pytest", "-q", tmp_path / "test_exported.py"]
     ran = subprocess.run(
-        command, cwd=tmp_path, env=FEW_PLUGINS, capture_output=True, text=True, check=False
+        command, cwd=farm.project, env=FEW_PLUGINS, capture_output=True, text=True, check=False
     )
     assert "KeyError: 'no such reader'" in ran.stdout, ran.stdout + exported.stderr
     total = json.loads(farm.fuzz("coverage", "queue:read", "--json").stdout)["total"]

@@ -7,11 +7,8 @@ import json
 import os
 import pathlib
 import sys
-from collections.abc import Callable, Sequence
-from typing import Any
 
 from fuzzfarm.harness.sandbox import policy
-from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec
 
 _REQUEST = "FUZZ_SERVER_PROBE_REQUEST"
@@ -28,30 +25,8 @@ def request(spec: Spec, folder: pathlib.Path, *, is_guided: bool = False, lines:
 
     With `is_guided`, the server also counts its branches. It logs its arcs in the file `lines`.
     """
-    if has_server(spec):
-        _request(folder, is_guided=is_guided, lines=lines)
-
-
-def detecting(
-    check: Callable[[bytes, Any], object], _kinds: Sequence[str], _roots: Sequence[str]
-) -> Callable[[bytes, Any], None]:
-    """Return a check whose server runs under the detectors of its entry, for an exported test."""
-
-    import tempfile  # every worker imports this module, and none needs this function
-
-    def run(data: bytes, subject: Any) -> None:
-        with tempfile.TemporaryDirectory() as name:
-            last_input.write(last_input.create(pathlib.Path(name), len(data)), data)
-            _request(pathlib.Path(name), is_guided=False, lines="")
-            try:
-                check(data, subject)
-            finally:
-                del os.environ[_REQUEST]
-
-    return run
-
-
-def _request(folder: pathlib.Path, *, is_guided: bool, lines: str) -> None:
+    if not has_server(spec):
+        return
     found = importlib.util.find_spec("atheris") if is_guided else None
     record = {
         "site": str(pathlib.Path(policy.__file__).with_name("server_site")),

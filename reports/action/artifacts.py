@@ -18,7 +18,6 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export.attached import attached_test
-from fuzzfarm.triage.export.closure import ClosureCache
 from fuzzfarm.triage.importing.names import ARTIFACT_NAME
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
@@ -111,7 +110,7 @@ def describe_targets(inputs: ActionInputs) -> None:
     folder = inputs.folder / DESCRIPTIONS
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    registry, library = discover(), ClosureCache()
+    registry = discover()
     for found in registry.found.values():
         if not found.built_in:
             corpus = os.path.relpath(rulings.place(found))
@@ -121,6 +120,6 @@ def describe_targets(inputs: ActionInputs) -> None:
         crash = entry.crash
         if entry.accepted or crash.doubt or not crash.is_open:
             continue  # it gets no issue, and a test may take a process to write
-        source, error = attached_test(crash, registry, library, Home(inputs.home.absolute()))
+        source, error = attached_test(crash, registry, Home(inputs.home.absolute()))
         descriptions.write_test(folder, crash.id, source=source, error=error)
     (inputs.folder / FUZZED).write_text(inputs.name, encoding="utf-8")

@@ -128,7 +128,7 @@ class Bug:
 
     @property
     def is_exportable(self) -> bool:
-        """Whether `triage export` can write a stand-alone test for this kind of input."""
+        """Whether `triage export` can write a test for this kind of input."""
         if self.finding.reproducer.is_session and not self.finding.reproducer.is_conversation:
             return all(line.role is not Role.SOURCE for line in self.finding.reproducer.lines)
         return self.check is not None and not engine_of(self.check).not_exportable

@@ -59,12 +59,12 @@ def _target(record: Any) -> Target:
 
 
 def write_test(root: pathlib.Path, crash: str, source: str = "", error: str = "") -> None:
-    """Record the stand-alone test of a crash, or the reason why it has none."""
+    """Record the exported test of a crash, or the reason why it has none."""
     _write(root / "tests" / f"{crash}.json", {"source": source, "error": error})
 
 
 def recorded_test(root: pathlib.Path, crash: str) -> str:
-    """Return the stand-alone test of a crash. Raise FarmError if none was recorded."""
+    """Return the exported test of a crash. Raise FarmError if none was recorded."""
     try:
         record = json.loads((root / "tests" / f"{crash}.json").read_bytes())
         source, error = str(record["source"]), str(record["error"])

@@ -288,9 +288,6 @@ _SPLIT_OFF = {
 Only crash IDs use this table, in preference to `_MOVES`. The name still imports what has stayed.
 """
 
-_EXPORTED_DETECTORS = "fuzzfarm.harness.injection"
-"""The one moved package of the harness that users' files import: exported tests do."""
-
 
 def _read_moves() -> tuple[dict[str, str], dict[str, str]]:
     """Return the current name for each former name, and the original name for each current one."""
@@ -315,8 +312,6 @@ def current_name(module: str) -> str:
     >>> current_name("fuzzfarm.targets.world.hosts")
     'fuzzfarm.targets.toolkit.world.hosts'
     """
-    if f"{module}.".startswith(f"{_EXPORTED_DETECTORS}."):
-        return module.replace(_EXPORTED_DETECTORS, "fuzzfarm.harness.workers.injection", 1)
     # A module may have moved with its package, and then by itself.
     while (later := _translated(module, _CURRENT_NAMES)) != module:
         module = later

@@ -138,11 +138,6 @@ print(len(ours) - len({{module.__file__ for module in ours}}))
     assert run(tmp_path, code, farm, setup="") == "0"
 
 
-def test_the_detectors_that_exported_tests_import_keep_their_old_name(tmp_path):
-    code = "from fuzzfarm.harness.injection.standalone import detecting as d; print(d.__module__)"
-    assert run(tmp_path, code, ROOT, setup="") == "fuzzfarm.harness.workers.injection.standalone"
-
-
 @pytest.mark.parametrize(
     "reference",
     [
@@ -249,7 +244,6 @@ print(World.__module__)
     [
         ("pyfunction.calling", "frontends.pyfunction.calling"),
         ("pyfunction.cron", "scheduler.inputs.grammar"),
-        ("pyharness.standalone", "frontends.pyharness.standalone"),
         ("cluster.interfaces", "frontends.cluster.interfaces"),
         ("wire_protocol", "frontends.wire"),
         ("wire.dialogs", "toolkit.wire.dialogs"),

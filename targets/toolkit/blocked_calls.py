@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class Observer:
-    """The answers without a sandbox, as in an exported test."""
+    """The answers without a sandbox."""
 
     def cause_of(self, error: BaseException) -> str | None:
         """Return a line about the blocked call that may have caused an error, or None."""

@@ -12,7 +12,7 @@ MARK: Final = "# | "
 
 def add(when: str, what: str) -> None:
     """Add a line to the story of the running test case, such as `12 s` and `get('a') is None`."""
-    hypothesis = sys.modules.get("hypothesis")  # reports and exported tests do without it
+    hypothesis = sys.modules.get("hypothesis")  # reports do without it
     if hypothesis is not None and hypothesis.currently_in_test_context():
         hypothesis.note(f"{MARK}at {when}: {what}")
 

@@ -1,4 +1,4 @@
-"""`triage export`: writes crashes as stand-alone tests, or in formats for other programs."""
+"""`triage export`: writes crashes as tests, or in formats for other programs."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.support.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.support import farm_packages
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.crash_entry import entries
@@ -28,7 +29,6 @@ from fuzzfarm.triage.export import (
     sarif,
 )
 from fuzzfarm.triage.export.cases import case_of
-from fuzzfarm.triage.export.closure import ClosureCache
 from fuzzfarm.triage.export.examples import Replayers
 from fuzzfarm.triage.export.standalone import file_name, source_of
 from fuzzfarm.triage.text import safe
@@ -80,11 +80,12 @@ def command(
 
     Without a CRASH-ID, all stored crashes are exported.
 
-    The pytest format is a test that fails until the bug is fixed and needs only the subject and
-    pytest. The patch format adds an @example to each failing Hypothesis test, for `git apply`. The
-    xfail format is a patch too: it marks those tests, so that plain pytest passes while runs still
-    fuzz them. The json format holds all data, and `triage import` reads it. The sarif format is
-    SARIF 2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
+    The pytest format is a test that fails until the bug is fixed. It calls your code or harness, or
+    else runs `fuzz replay`. The patch format adds an @example to each failing Hypothesis test, for
+    `git apply`. The xfail format is a patch too: it marks those tests, so that plain pytest passes
+    while runs still fuzz them. The json format holds all data, and `triage import` reads it. The
+    sarif format is SARIF 2.1.0 for code scanning, junit is XML for CI systems, and markdown is a
+    page to read.
 
     The test of an open crash is run once, in the sandbox. A warning on stderr reports if it does
     not fail.
@@ -101,9 +102,7 @@ def command(
     if form == "pytest":
         is_folder = is_folder or (output != STDOUT and len(chosen) > 1)
         tests, code = _write_tests(chosen, registry, output, store, is_folder=is_folder)
-        if not no_run:
-            for warning in observation.warnings(tests, registry, store):
-                _warn(warning)
+        _warn_about(tests, registry, store, runs=not no_run)
         return code or damaged_folders.exit_code()
     if is_folder:
         raise FarmError(f"--output {destination} is a folder: name a file for format {form}")
@@ -178,7 +177,7 @@ def _write_tests(
         if output != STDOUT and not output.suffix and output.is_file() and not output.is_symlink():
             _warn(f"pytest does not collect the file {output}: end the name with .py, or with /")
         return [observation.Exported(case, source)], 0
-    tests, code, library = [], 0, ClosureCache()
+    tests, code = [], 0
     try:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -190,7 +189,7 @@ def _write_tests(
             path = output / file_name(crash)
             try:
                 case = case_of(crash, registry, store, replayers)
-                _write(path, source := source_of(case, library))
+                _write(path, source := source_of(case))
             except FarmError as error:
                 click.echo(f"triage: {safe(str(error))}", err=True)
                 code = error.exit_code
@@ -198,6 +197,17 @@ def _write_tests(
                 click.echo(path)
                 tests.append(observation.Exported(case, source))
     return tests, code
+
+
+def _warn_about(
+    tests: list[observation.Exported], registry: Registry, store: Home, *, runs: bool
+) -> None:
+    has_harness = any(test.case.harness for test in tests)
+    if has_harness and farm_packages.folders() and not farm_packages.is_in_project("atheris"):
+        _warn("the test of a harness imports atheris: install it in the project's environment")
+    if runs:
+        for warning in observation.warnings(tests, registry, store):
+            _warn(warning)
 
 
 def _warn(text: str) -> None:
@@ -215,7 +225,7 @@ def _write_patch(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
             problems.append(str(error))
             continue
         reasons = ["it is not a failure of a Hypothesis test in a pytest suite"]
-        if case.is_of_suite:
+        if case.examples:
             reasons = [patches.obstacle(example, root) for example in case.examples]
             added = [each for each, why in zip(case.examples, reasons, strict=True) if not why]
             examples += added

@@ -379,19 +379,13 @@ def _skipping_filed(candidate: Candidate, repo: str) -> Candidate:
 
 
 def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetContent]:
-    """Return a function that collects a crash's check summaries and its stand-alone test.
-
-    All its calls share one cache of parsed source code.
-    """
+    """Return a function that collects a crash's check summaries and its exported test."""
     from fuzzfarm.triage.export.attached import attached_test
-    from fuzzfarm.triage.export.closure import ClosureCache
-
-    library = ClosureCache()
 
     def details(crash: Crash) -> TargetContent:
         found = registry.found.get(crash.target)
         checks = found.target.checks if found else {}
         invariants = tuple((name, checks[name].summary) for name in crash.checks if name in checks)
-        return TargetContent(invariants, *attached_test(crash, registry, library, home))
+        return TargetContent(invariants, *attached_test(crash, registry, home))
 
     return details

@@ -1,1 +1,1 @@
-"""Exports crashes as stand-alone tests, JSON, SARIF, JUnit XML and Markdown."""
+"""Exports crashes as tests, JSON, SARIF, JUnit XML and Markdown."""

@@ -1,4 +1,4 @@
-"""The stand-alone test that is attached to an issue."""
+"""The exported test that is attached to an issue."""
 
 from __future__ import annotations
 
@@ -9,15 +9,12 @@ from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export import standalone
-from fuzzfarm.triage.export.closure import ClosureCache
 
 
-def attached_test(
-    crash: Crash, registry: Registry, library: ClosureCache, home: Home
-) -> tuple[str, str]:
+def attached_test(crash: Crash, registry: Registry, home: Home) -> tuple[str, str]:
     """Return the source of the crash's test, or else "" and the reason why it has none."""
     try:
-        return standalone.pytest_file(crash, registry, library, home), ""
+        return standalone.pytest_file(crash, registry, home), ""
     except FarmError as error:
         return "", str(error)
     except Exception:  # otherwise one stored crash would stop all filing, night after night

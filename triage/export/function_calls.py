@@ -5,8 +5,6 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
-import textwrap
-from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
@@ -19,7 +17,6 @@ from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable
-from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.kinds import Described
 
 _WRITER = "fuzzfarm.harness.workers.analysis.script_writer"
@@ -64,23 +61,10 @@ class CallSource(NamedTuple):
     """The imports and definitions that `body` needs."""
     body: str
 
-    def deferred(self) -> str:
-        """Return the function `prepare`, which does the imports and returns the call.
-
-        Its own scope keeps the user's names apart from those of the test's machinery.
-        """
-        call = f"def call():\n{_indented([self.body])}"
-        inside = _indented([*self.top, call, "return call"])
-        return (
-            f'def prepare():\n    """Import the code under test, and return the call."""\n{inside}'
-        )
-
 
 def call_of(crash: Crash, registry: Registry, home: Home) -> CallSource:
     """Return the source code for a crash. Raise FarmError if its function cannot be loaded."""
     problem = f"{crash.id} cannot be exported as a test"
-    if input_sequences.split(crash.data)[1:]:
-        raise FarmError(f"{problem}, because it needs earlier calls: use `triage keep {crash.id}`")
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     with temporary_folder("fuzzfarm-export-") as scratch:
         (scratch / "call").write_bytes(crash.data)
@@ -123,7 +107,3 @@ def search_path(described: Described | None) -> str:
     )
     names = [portable(pathlib.Path(folder)) for folder in described.folders]
     return _SEARCH.format(marker=portable(pathlib.Path(marker)), names=names)
-
-
-def _indented(parts: Iterable[str]) -> str:
-    return textwrap.indent("\n\n".join(parts).replace("\n\n\n", "\n\n"), "    ")

@@ -19,7 +19,7 @@ def of_bytes(data: bytes) -> str:
     """Return an expression for `data`, indented to follow `NAME = `.
 
     Long repetitions become products (`b"[" * 5000`). If the result is still long, it is compressed,
-    and then needs the modules `base64` and `zlib` (see `is_packed`).
+    and then needs the modules `base64` and `zlib` (see `imports_for`).
     """
     parts = _parts(data)
     if sum(map(len, parts)) > READABLE:
@@ -36,9 +36,10 @@ def of_bytes(data: bytes) -> str:
     return "(\n" + "\n".join(rows) + "\n)"
 
 
-def is_packed(source: str) -> bool:
-    """Return whether an expression from `of_bytes` needs `base64` and `zlib`."""
-    return source.startswith("zlib.")
+def imports_for(expression: str, others: Iterable[str]) -> str:
+    """Return the statements that import what a result of `of_bytes` needs, and other modules."""
+    needed = ("base64", "zlib") if expression.startswith("zlib.") else ()
+    return "\n".join(f"import {module}" for module in sorted([*needed, *others]))
 
 
 def in_docstring(text: str) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import collections
 import contextlib
 import json
-import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -21,12 +20,14 @@ from fuzzfarm.harness.workers.analysis.exported_tests import (
     ExportRunOptions,
     RunStyle,
 )
+from fuzzfarm.targets.discovery import server_subjects
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.frontends.pyfunction import WHOLE
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.triage.export import isolated, original_files
-from fuzzfarm.triage.export.cases import ExportCase
+from fuzzfarm.triage.export import original_files
+from fuzzfarm.triage.export.cases import ExportCase, ends_pytest
 from fuzzfarm.triage.export.standalone import file_name
 
 _IMPORTS_MIB: Final = 16_384
@@ -53,7 +54,7 @@ def warnings(tests: Sequence[Exported], registry: Registry, home: Home) -> Itera
         except FarmError as error:
             results = [ExportResult(Ending.UNKNOWN, str(error))] * len(batch)
         for test, result in zip(batch, results, strict=True):
-            if problem := _problem(test.case.crash, result):
+            if problem := _problem(test.case, result):
                 yield f"the test of {test.case.crash.id} {problem}"
 
 
@@ -73,7 +74,8 @@ def unreliability(crash: Crash, *, has_failed: bool) -> str:
     )
 
 
-def _problem(crash: Crash, result: ExportResult) -> str:
+def _problem(case: ExportCase, result: ExportResult) -> str:
+    crash = case.crash
     match result.ending:
         case Ending.UNKNOWN:
             return f"was not checked, so it may pass: {result.reason}"
@@ -81,33 +83,36 @@ def _problem(crash: Crash, result: ExportResult) -> str:
             return f"does not reproduce the crash, because it cannot start: {result.reason}"
         case Ending.SKIPPED:
             return f"does not reproduce the crash, because it is skipped: {result.reason}"
-        case Ending.PASSED if isolated.tries_debug_allocator(crash):
+        case Ending.PASSED if case.tries_debug_allocator:
             return (
                 "passes with the usual allocator: the bug is fixed, or depends on the state of the "
                 "heap; run the test with pytest, where it also tries Python's debug allocator"
             )
-        case Ending.FAILED if _is_another_error(crash, result):
+        case Ending.FAILED if not case.runs_replay and _is_another_error(crash, result):
             return f"does not reproduce the crash, but fails with {result.reason}"
     return unreliability(crash, has_failed=result.ending is not Ending.PASSED)
 
 
 def _is_another_error(crash: Crash, result: ExportResult) -> bool:
     # Other kinds of crash become assertions in a test.
-    is_comparable = crash.kind == "exception" and not isolated.is_wanted(crash)
+    is_comparable = crash.kind == "exception" and not ends_pytest(crash)
     return is_comparable and crash.example.failure.type.rpartition(".")[2] not in result.trace
 
 
 def _style(case: ExportCase) -> RunStyle:
-    if case.is_of_suite:
+    if case.examples:
         return RunStyle.SUITE
     if case.short is not None:
         return RunStyle.PYTEST
-    return RunStyle.PROGRAM if case.is_isolated else RunStyle.FUNCTION
+    return RunStyle.PROGRAM if case.harness else RunStyle.FUNCTION
 
 
 def _job(case: ExportCase, registry: Registry, home: Home) -> Job:
     """Return the job of a crash. Raise FarmError if running it is more than an export may do."""
-    if (case.server and case.server.address) or case.subject.argument == "HOST:PORT":
+    pattern = parse(case.crash.example.selection)
+    is_server = pattern.subject == server_subjects.SUBJECT and bool(case.subject.describe)
+    has_address = is_server and server_subjects.entry_named(pattern.argument).address
+    if has_address or case.subject.argument == "HOST:PORT":
         raise FarmError("it would send the failing input to your running server")
     replay = replay_cases.of_crash(case.crash, registry)
     if replay.requirements or "==" in replay.selection:
@@ -117,19 +122,20 @@ def _job(case: ExportCase, registry: Registry, home: Home) -> Job:
 
 def _results(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
     """Return the results of tests that have the same job and style."""
-    results = dict(_of_passing_calls(batch, job))
+    results = dict(_of_replays(batch, job))
     if remaining := [test for test in batch if test.case.crash.id not in results]:
         names = (test.case.crash.id for test in remaining)
         results.update(zip(names, _run(remaining, job), strict=True))
     return [results[test.case.crash.id] for test in batch]
 
 
-def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str, ExportResult]]:
-    """Yield the IDs and results of generated calls that a replay does not confirm.
+def _of_replays(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str, ExportResult]]:
+    """Yield the IDs and results of the tests that a replay decides.
 
-    Their tests must not run: an imported crash may name any function, which only a replay rejects.
+    One that runs `fuzz replay` need not run. One with generated calls must not run unless the
+    replay confirms them: an imported crash may name any function, which only a replay rejects.
     """
-    cases = [test.case for test in batch if test.case.call or test.case.short]
+    cases = [test.case for test in batch if not (test.case.harness or test.case.examples)]
     if not cases:
         return
     with (
@@ -140,7 +146,9 @@ def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str
             outcome = replayer.run(case.crash.data)
             if outcome.failure is not None:
                 demonstration = outcome.failure.demonstration
-                if case.short and case.short != (demonstration and demonstration.test):
+                if case.runs_replay:
+                    yield case.crash.id, ExportResult(Ending.FAILED)
+                elif case.short and case.short != (demonstration and demonstration.test):
                     reason = "the input fails differently now: run the test with pytest"
                     yield case.crash.id, ExportResult(Ending.UNKNOWN, reason)
             elif gap := replay_evidence.gap_in(outcome, job, None):
@@ -151,13 +159,13 @@ def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str
 
 def _run(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
     case = batch[0].case
-    limit_s = math.ceil(5 * case.check.timeout_s) + isolated.GRACE_S
+    limit_s = case.limit_s
     options = ExportRunOptions(
         _style(case),
         limit_s,
         case.check.memory_mib + _IMPORTS_MIB,
         is_of_package=case.call is not None and job.selected.check_name == WHOLE,
-        original=str(original_files.path_of(case.examples[0])) if case.is_of_suite else "",
+        original=str(original_files.path_of(case.examples[0])) if case.examples else "",
     )
     task = [exported_tests.__name__, json.dumps(options)]
     with temporary_folder("fuzzfarm-export-") as scratch:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import dataclasses
 import functools
 import importlib.resources
 import math
@@ -18,9 +17,8 @@ from fuzzfarm.harness.failures.meaning import Step
 from fuzzfarm.harness.workers.protocol.case_log import GivenSite, RuleCall
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit.kinds import Check
-from fuzzfarm.triage.export import isolated, original_files
-from fuzzfarm.triage.export.cases import ExportCase
-from fuzzfarm.triage.export.closure import Closure
+from fuzzfarm.triage.export import original_files
+from fuzzfarm.triage.export.cases import ends_pytest
 from fuzzfarm.triage.export.examples import ExportedExample, call, keywords, not_exportable
 from fuzzfarm.triage.export.literals import in_docstring
 
@@ -68,41 +66,6 @@ def suite_parts(crash: Crash, check: Check, examples: Sequence[ExportedExample])
     return [*filter(None, [imports, search, *helpers, "\n".join(originals), own, fixtures, *tests])]
 
 
-def calls_of_check(
-    case: ExportCase, closure: Closure, calls: isolated.AdapterCalls
-) -> isolated.AdapterCalls:
-    """Return the calls for the examples of a target's `Property` or `Machine`."""
-    if any(closure.embeds(name) for example in case.examples for name in example.modules):
-        raise not_exportable(case.crash, "its values are objects of the target's own classes")
-    text = _statements(case.crash, case.examples, calls.check, calls.call("{}"))
-    return dataclasses.replace(calls, behind=True, statement=text)
-
-
-def _statements(
-    crash: Crash, examples: Sequence[ExportedExample], function: str, awaited: str
-) -> str:
-    """Return statements that run a target's `Property` or `Machine` on the variable `subject`.
-
-    `awaited` is a format that awaits the result of a call if necessary.
-    """
-    parts = []
-    for example in examples:
-        if example.steps is None:
-            raise not_exportable(crash, "one of its values has no source code")
-        if example.site.is_machine:
-            body = _machine(example, awaited.format(f"{function}(subject)"), awaited)
-        else:
-            (step,) = example.steps
-            value = _draws(step) if example.site.data else step.arguments[0].source
-            body = awaited.format(call(function, [value, "subject"]))
-        parts += [f"@once\ndef run_example(_data):\n{_indented(body)}", "run_example()"]
-    imports, helpers = _support("\n".join(parts))
-    invariant = "invariant.function(state)"
-    helpers = [helper.replace(invariant, awaited.format(invariant)) for helper in helpers]
-    modules = sorted({module for example in examples for module in example.modules})
-    return "\n\n".join([imports, *(f"import {name}" for name in modules), *helpers, *parts])
-
-
 @functools.cache
 def _helpers() -> dict[str, str]:
     path = importlib.resources.files("fuzzfarm.triage.export") / "templates" / "properties.py.txt"
@@ -139,7 +102,7 @@ def _test(crash: Crash, check: Check, example: ExportedExample, name: str) -> st
     is_method = site.owner != site.module and not (site.machine and site.name == "runTest")
     parameters = ["self", *site.parameters] if is_method else [*site.parameters]
     decorators, keyword = [*site.marks], "def"
-    if isolated.is_wanted(crash):
+    if ends_pytest(crash):
         decorators.append(f"in_own_process({math.ceil(check.timeout_s) + 1}, {check.memory_mib})")
     if not is_direct:
         body = _inner_call(crash, example)
@@ -189,18 +152,18 @@ def _draws(step: Step) -> str:
     return f"Draws(_data, [{', '.join(value.source for value in step.draws)}])"
 
 
-def _machine(example: ExportedExample, machine: str, awaited: str = "{}") -> str:
+def _machine(example: ExportedExample, machine: str) -> str:
     """Return the steps of a state machine as plain calls."""
     calls = example.log.calls
     lines = [_invariants(is_initialized=not (calls and calls[0].initializers))]
     for step, facts in zip(example.steps or (), calls, strict=True):
         arguments = _arguments(step, facts.data)
-        text = _assignment(step, facts) + awaited.format(call(f"state.{step.rule}", arguments))
+        text = _assignment(step, facts) + call(f"state.{step.rule}", arguments)
         if facts.has_precondition and not step.results:  # a fix may rule out the step
             text = f"if is_enabled(state, {step.rule!r}):\n{_indented(text)}"
         lines += [text, _invariants(is_initialized=facts.initializers <= 1)]
-    steps, teardown = _indented("\n".join(lines)), awaited.format("state.teardown()")
-    return f"state = {machine}()\ntry:\n{steps}\nfinally:\n    {teardown}"
+    steps = _indented("\n".join(lines))
+    return f"state = {machine}()\ntry:\n{steps}\nfinally:\n    state.teardown()"
 
 
 def _invariants(*, is_initialized: bool) -> str:

@@ -56,7 +56,7 @@ DESCRIPTIONS = {LABEL: "Found by fuzzfarm, which keeps this issue up to date"}
 class TargetContent:
     """The content of an issue that comes from the crash's target rather than from the crash.
 
-    `invariants` holds the name and summary of each failed check. `test` is a stand-alone pytest
+    `invariants` holds the name and summary of each failed check. `test` is a pytest
     file. If `test` is empty, `no_test` gives the reason.
     """
 
@@ -374,10 +374,10 @@ def _test(crash: Crash, extras: TargetContent, *, is_short: bool) -> list[str]:
         source = fence(extras.test, "python")
         if is_short:
             return [f"### Test\n\n{source}"]
-        return [details("stand-alone test", source)]
+        return [details("regression test", source)]
     too_long = f"the test is too long for an issue; run `triage export {crash.id} --format pytest`"
     why = too_long if extras.test else extras.no_test
-    return [f"No stand-alone test: {code(why)}" if why else ""]
+    return [f"No regression test: {code(why)}" if why else ""]
 
 
 def _span(good: str, bad: str, last: str, fixed: str) -> str:

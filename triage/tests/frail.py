@@ -115,20 +115,6 @@ COST = """
             if used.lines > 1000:
                 raise Violation("cost: too many lines", str(used.lines))
 """
-BARE = """
-    import sys
-
-    OLD_NAMES = ("targets", "harness", "triage", "reports")
-
-    class Absent:
-        '''The farm cannot be imported here.'''
-
-        def find_spec(self, name, path=None, target=None):
-            if name.partition(".")[0] in ("fuzzfarm", "probes", *OLD_NAMES):
-                raise ModuleNotFoundError(f"no module named {name!r}", name=name)
-
-    sys.meta_path.insert(0, Absent())
-"""
 
 KINDS = {
     "error": Failure("exception", "IndexError", "list index out of range"),
@@ -157,7 +143,7 @@ def write_files(folder: pathlib.Path, files: dict[str, str]) -> pathlib.Path:
 
 
 def write_project(folder: pathlib.Path) -> pathlib.Path:
-    """Write the project, and `broken/`, `mended/` and `bare/` next to it. Return the folder."""
+    """Write the project, and `broken/` and `mended/` next to it. Return the folder."""
     return write_files(
         folder,
         {
@@ -169,7 +155,8 @@ def write_project(folder: pathlib.Path) -> pathlib.Path:
             "probes/frail/cost.py": COST,
             "broken/frail.py": BROKEN,
             "mended/frail.py": MENDED,
-            "bare/sitecustomize.py": BARE,
+            "broken/frail-1.0.dist-info/METADATA": "Name: frail\nVersion: 1.0\n",
+            "mended/frail-1.1.dist-info/METADATA": "Name: frail\nVersion: 1.1\n",
         },
     )
 
@@ -195,30 +182,16 @@ def occurrence(kind: str) -> Occurrence:
     )
 
 
-def run_pytest(
-    tests: list[pathlib.Path], version: pathlib.Path, bare: pathlib.Path | None
-) -> dict[str, str]:
-    """Return `PASSED`, `FAILED` or `SKIPPED` for each test. See `pytest_output`."""
-    output = pytest_output(tests, version, bare)
-    words = ("PASSED", "FAILED", "ERROR", "SKIPPED")
-    lines = [line.split() for line in output.splitlines() if line.startswith(words)]
-    ended = {line[1].rpartition("::")[2]: line[0] for line in lines}
-    assert len(ended) == len(tests), output
-    return ended
-
-
-def pytest_output(
-    tests: list[pathlib.Path], version: pathlib.Path, bare: pathlib.Path | None
-) -> str:
-    """Return pytest's output for one version of the package, without fuzzfarm if `bare` is set."""
-    folders = [version] if bare is None else [bare, version]
+def pytest_output(tests: list[pathlib.Path], folder: pathlib.Path, version: pathlib.Path) -> str:
+    """Return the output of pytest in a folder, with one version of the package."""
     done = subprocess.run(
         [sys.executable, "-P", "-m", "pytest", "-rA", "-q", "-p", "no:cacheprovider", *tests],
-        cwd=version,
+        cwd=folder,
         env={
             "PATH": os.environ["PATH"],
             "FUZZ_NO_PROGRESS": "1",
-            "PYTHONPATH": os.pathsep.join(map(str, folders)),
+            "FUZZ_HOME": str(tests[0].with_name("home")),
+            "PYTHONPATH": str(version),
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             **bytecode_settings(),
         },

@@ -1,4 +1,4 @@
-"""The exported test of a server with a command starts that server, and names what it needs."""
+"""The exported test of a server with a command starts that server."""
 
 import subprocess
 import sys
@@ -40,9 +40,6 @@ def test_an_exported_test_fails_until_the_server_is_fixed(tmp_path):
     crash = next(name for name, it in farm.crashes.items() if "leaks a file" in str(it))
     export = ("export", "--format", "pytest", crash, "--home", "home", "-o", "test_it.py")
     assert python("-c", COMMAND.format("triage"), *export).returncode == 0
-    text = " ".join((tmp_path / "test_it.py").read_text().split())
-    assert "It also needs fuzzfarm" in text
-    assert f"the program {sys.executable}; the path web.py" in text
     assert "leaks a file" in python("-m", "pytest", "test_it.py").stdout.partition("FAILURES")[2]
     (tmp_path / "web.py").write_text(SERVER.replace("/../secret.txt", "never"))
     assert python("-m", "pytest", "test_it.py").returncode == 0

@@ -364,7 +364,7 @@ def test_an_error_in_the_attached_test_does_not_stop_the_filing(desk: Desk, monk
     desk.seen()
     code, _, error = desk.file()
     assert (code, "ZeroDivisionError" in error) == (0, True)
-    assert "No stand-alone test" in desk.hub.issues[1]["body"]
+    assert "No regression test" in desk.hub.issues[1]["body"]
 
 
 def widen(desk, crash, source):

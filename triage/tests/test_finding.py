@@ -1,7 +1,6 @@
 """Every report explains a finding: what was sent, what was expected, what happened, and where."""
 
 import json
-import pathlib
 import xml.etree.ElementTree as ET
 
 import pytest
@@ -16,7 +15,6 @@ from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit.notes import HEADING
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.tests.filing import occurrence
-from fuzzfarm.triage.tests.frail import BARE, pytest_output, write_files
 
 SUBJECT = """
 def make():
@@ -78,21 +76,6 @@ def test_a_report_explains_a_violation(farm: Farm, form: str) -> None:
     assert "a checked property does not hold" in text
     assert "a bug in" not in text
     assert "old" not in text.partition("finding:")[2].partition("where:")[0].split()
-
-
-@pytest.mark.integration
-def test_a_check_with_notes_and_a_key_becomes_a_test(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """The exported test runs without fuzzfarm, shows both values, and passes after the fix."""
-    source = farm.triage("export", "--format", "pytest").stdout
-    fixed = source.replace("5 if number == 2", "4 if number == 2")
-    bare = write_files(tmp_path / "bare", {"sitecustomize.py": BARE})
-    tests = [tmp_path / "test_broken.py", tmp_path / "test_fixed.py"]
-    for path, text in zip(tests, (source, fixed), strict=True):
-        path.write_text(text, encoding="utf-8")
-    output = pytest_output(tests, tmp_path, bare)
-    for part in ("Violation: the result is wrong", "expected: 4", "actual:   5", "1 failed"):
-        assert part in output
-    assert "PASSED test_fixed.py" in output
 
 
 @pytest.mark.parametrize("kind", ["exception", "death", "oracle", "hang", "memory", "leak"])

@@ -75,7 +75,7 @@ def test_a_function_is_bisected_verified_and_kept(tmp_path: pathlib.Path) -> Non
 @pytest.mark.parametrize(
     ("code", "error"),
     [
-        (READ.format("while True: pass"), "Hang"),
+        pytest.param(READ.format("while True: pass"), "Hang", marks=pytest.mark.nightly),
         (READ.format("__import__('os').system('true ' + text.replace(chr(0), ''))"), "injection"),
         pytest.param(
             "def read(items: list[int], at: int):\n    return items and 1 // at\n",

@@ -225,6 +225,6 @@ def test_hangs_and_injections_are_exported_safely(farm: Farm, body: str, error: 
     crash = only_crash(farm)
     assert ("with atheris" in farm.triage("show", crash).stdout) == (error == "Hang")
     test = exported_test(farm, crash)
-    assert error in test()
+    assert ("in read" if error == "Hang" else error) in test()
     write(farm.project, {"lamp.py": GOOD})
     assert test() == ""

@@ -45,10 +45,6 @@ def exported_test(farm: Farm, crash: str) -> Callable[[], str]:
     done = farm.triage("export", crash, "--format", "pytest", "-o", str(file))
     assert done.code == 0, done.stderr
     assert "warning: the test" not in done.stderr
-    lines = [line.strip() for line in file.read_text(encoding="utf-8").splitlines()]
-    assert "def embedded" in "".join(lines) or not any(
-        line.startswith(("import fuzzfarm", "from fuzzfarm")) for line in lines
-    )
     quiet = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONDONTWRITEBYTECODE": "1"}
 
     def run() -> str:

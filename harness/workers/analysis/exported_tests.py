@@ -21,8 +21,8 @@ from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.support import descriptors
 
-PASSING_CODES: Final = (42, 43)
-"""The exit codes of its own process with which a test passes."""
+PASSING_CODE: Final = 42
+"""The exit code of a harness's process with which its test passes."""
 
 
 class RunStyle(enum.StrEnum):
@@ -101,7 +101,7 @@ def _result_of(exit_code: int | None, folder: pathlib.Path, limit_s: float) -> E
         return ExportResult(**answer)
     if exit_code is None:
         return ExportResult(Ending.UNKNOWN, f"it was still running after {limit_s:g} s")
-    return ExportResult(Ending.PASSED if exit_code in PASSING_CODES else Ending.DIED)
+    return ExportResult(Ending.PASSED if exit_code == PASSING_CODE else Ending.DIED)
 
 
 def _answer(spec: Spec, options: ExportRunOptions, file: str, folder: pathlib.Path) -> None:

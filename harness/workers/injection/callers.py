@@ -58,8 +58,7 @@ def module_of(frame: FrameType) -> str:
 def _role(module: str, file: str) -> str:
     if f"{module}.".startswith(_MACHINERY) and not module.startswith("fuzzfarm.harness.tests."):
         return "machinery"
-    # An exported test names the modules that it contains in the second way.
-    is_generated = file.startswith("<") and not file.startswith(("<frozen ", f"<{module} in "))
+    is_generated = file.startswith("<") and not file.startswith("<frozen ")
     return "library" if is_generated or is_standard(module, file) else "tested"
 
 

@@ -47,7 +47,7 @@ class Application(Server):
         super().__init__(settings)
         self._prerequisites: Prerequisites | None = None
         os.environ.update(self._provide())
-        folders = (settings.project, f"{settings.project}/src")  # an exported test lacks them
+        folders = (settings.project, f"{settings.project}/src")
         sys.path += [it for it in folders if it not in sys.path]
         self._application = _imported(settings.app)
         self._main = settings.app.partition(":")[0]

@@ -1,4 +1,4 @@
-"""Stands in for the module `atheris` where that cannot be installed. Exported tests copy this code.
+"""Stands in for the module `atheris` where that cannot be installed.
 
 The provider returns the same values for the same bytes as atheris's own, so a corpus or a crash
 means the same on every machine.

@@ -22,12 +22,7 @@ import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final
 
-try:
-    import psutil
-except ModuleNotFoundError as error:  # an exported test has this code, but needs it only off Linux
-    raise ModuleNotFoundError(
-        "this needs psutil on systems other than Linux: install it"
-    ) from error
+import psutil
 
 UNNAMED_FILE = 0
 TAGS: Final = "FUZZ_COMMAND_TAGS"

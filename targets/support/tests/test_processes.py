@@ -25,7 +25,7 @@ OWN_READERS = {
     "targets/kit/writing.py": "The code runs in an exported test, without fuzzfarm.",
     "targets/toolkit/servers/observation.py": "It keeps a file open to read it in each execution.",
     "targets/toolkit/wire/activity.py": "It keeps files open to read them in each execution.",
-    "triage/export/isolated.py": "The code runs in an exported test, without fuzzfarm.",
+    "triage/export/harness_tests.py": "The code runs in an exported test, without fuzzfarm.",
 }
 
 

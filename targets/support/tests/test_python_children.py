@@ -131,4 +131,4 @@ def test_no_other_module_starts_python():
     starts = r"(subprocess\.\w+|running\.run|posix_spawn)\(\s*\[?\*?"
     python = r"(sys\.executable|python\b|early_start\.command|module_command)"
     found = {path for path in modules_with(starts + python) if "/bench/" not in path}
-    assert found == {"triage/export/isolated.py"}  # that code runs without fuzzfarm
+    assert found == {"triage/export/harness_tests.py"}  # that code runs without fuzzfarm

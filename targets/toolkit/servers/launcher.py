@@ -407,7 +407,6 @@ def settle(*, waits: bool, most_s: float = math.inf) -> None:
     """Raise the first failure that a server of this process shows after an input has passed.
 
     With `waits`, an idle server gets its `late_seconds` to fail, but no more than `most_s`.
-    Exported tests call this function, so its parameters must keep working.
     """
     for server in list(_servers):
         server.linger(min(server.settings.late_seconds, most_s) if waits else 0.0)

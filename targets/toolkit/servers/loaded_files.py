@@ -19,7 +19,7 @@ _RESTRICTIONS: Final = ("--permission", "--experimental-permission")
 log = ""
 """The file to which this worker's processes append paths, or "" if nobody needs them."""
 preload = ""
-"""The script with which Node.js does that. The worker sets it, as an exported test lacks it."""
+"""The script with which Node.js does that. The worker sets it."""
 
 
 def variables(command: Sequence[str], others: Mapping[str, str]) -> dict[str, str]:

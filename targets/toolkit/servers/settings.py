@@ -149,7 +149,7 @@ class ServerSettings:
     def start_limit_s(self) -> float:
         """Return `start_seconds`, scaled for this machine if it has its default value.
 
-        The field itself is not scaled, because it is stored with crashes and exported tests.
+        The field itself is not scaled, because it is stored with crashes.
         """
         if self.start_seconds == _DEFAULT_START_S:
             return deadlines.scaled(self.start_seconds)

@@ -143,6 +143,6 @@ def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
     test = tmp_path / "test_it.py"
     assert farm.triage("export", crash["crash"], "--format", "pytest", "-o", str(test)).code == 0
     done = python(
-        tmp_path, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:faker", str(test)
+        farm.project, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:faker", str(test)
     )
     assert (done.returncode, "KeyError" in done.stdout) == (1, True), done.stdout

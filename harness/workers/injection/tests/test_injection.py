@@ -134,16 +134,15 @@ def test_a_crash_is_private_and_survives_triage_without_being_executed(
     assert project.command("replay", crash.id, **variables).returncode == 1
     test = tmp_path / "test_exported.py"
     project.command("export", crash.id, "--format", "pytest", "-o", str(test), room="triage")
-    call = f"import test_exported as it; it.test_{crash.id.replace('-', '_')}()"
     exported = subprocess.run(
-        [sys.executable, "-S", "-c", call],
-        cwd=tmp_path,
+        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", test],
+        cwd=project.folder,
         env=variables,
         capture_output=True,
         text=True,
         check=False,
     )
-    assert "command injection: the input chooses a program" in exported.stderr
+    assert "command injection: the input chooses a program" in exported.stdout
     assert not marker.exists()
 
     code = project.folder / "mine/code.py"
