@@ -79,7 +79,7 @@ def prepare(
             limit_s=limit_s,
             options=("--no-deps",) if locked else (),
         )
-        environment = environments.keep(folder, recipe, selected.found.brings)
+        environment = environments.keep(folder, recipe, environments.brought_for(selected))
         return _instrumented(environment, selected, Home(home_envs.parent), source)
 
     if not any((source / name).is_file() for name in BUILD_FILES):

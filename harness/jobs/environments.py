@@ -20,7 +20,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from packaging.requirements import InvalidRequirement, Requirement
@@ -31,12 +31,13 @@ from fuzzfarm.harness.jobs import environment_locks, indexes
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.workers.instrumentation.code_cache import BRING
 from fuzzfarm.targets.discovery import requirements
-from fuzzfarm.targets.discovery.selection import same_package
+from fuzzfarm.targets.discovery.selection import Selected, same_package
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import uv
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 BRING_FILE = "zz_brought_by_the_farm.pth"
@@ -85,7 +86,7 @@ def prepare(
     """Return an environment with `subject` at `version` and the extra requirements `with_`.
 
     With neither a version nor requirements, return the current interpreter. `brings` are further
-    packages to link in (`Found.brings`). Raise MissingError if the installation fails or exceeds
+    packages to link in (`brought_for`). Raise MissingError if the installation fails or exceeds
     `limit_s`, and FarmError if a requirement is malformed.
     """
     if version is None and not with_:
@@ -282,9 +283,18 @@ def _made(folder: pathlib.Path, record: dict[str, Any]) -> dict[str, Any] | None
     return made if same and _python(folder).exists() else None
 
 
+def brought_for(selected: Selected) -> tuple[pathlib.Path, ...]:
+    """Return the further packages that a job's workers need in an environment of their own.
+
+    Only a worker whose subject is another process reads binaries, and so gets pyelftools.
+    """
+    runs_binary = selected.command or front_ends.named(selected.found.name).is_compiled
+    return (*selected.found.brings, *_package_paths(["elftools"] if runs_binary else []))
+
+
 def _bring(folder: pathlib.Path, brings: tuple[pathlib.Path, ...]) -> None:
     """Create or update the links to fuzzfarm's packages, which may have moved since the build."""
-    for path in (*_own_package_paths(), *brings):
+    for path in (*_package_paths(BROUGHT), *brings):
         link = folder / path.name
         if link.is_symlink() and link.readlink() == path:
             continue
@@ -295,9 +305,9 @@ def _bring(folder: pathlib.Path, brings: tuple[pathlib.Path, ...]) -> None:
         fresh.replace(link)
 
 
-def _own_package_paths() -> list[pathlib.Path]:
+def _package_paths(names: Iterable[str]) -> list[pathlib.Path]:
     paths = []
-    for name in BROUGHT:
+    for name in names:
         spec = importlib.util.find_spec(name)
         if spec is not None and spec.origin is not None:
             origin = pathlib.Path(spec.origin).resolve()

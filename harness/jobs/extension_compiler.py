@@ -8,8 +8,7 @@ import shlex
 import sys
 from typing import Final
 
-from fuzzfarm.harness.jobs import extensions, indexes, sanitizer_runtime
-from fuzzfarm.harness.workers.instrumentation import elf
+from fuzzfarm.harness.jobs import extensions, indexes, sanitized_libraries, sanitizer_runtime
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.uv_program import VARIABLES, find_uv
 from fuzzfarm.targets.toolkit.binaries import builds
@@ -73,7 +72,7 @@ def build(
     # Outside the project, its settings cannot select another version.
     step = builds.Build(source, command, pathlib.Path("/"), variables)
     builds.run(step, home)
-    if not any(map(elf.instrumented, extensions.libraries_below(str(target)))):
+    if not any(map(sanitized_libraries.instrumented, extensions.libraries_below(str(target)))):
         raise FarmError(
             f"the build of {source} compiled no C or C++ code with clang: name a package with a C "
             f"extension, or see why it was skipped in the log {builds.log_of(step, home)}"

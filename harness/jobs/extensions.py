@@ -16,7 +16,7 @@ import urllib.parse
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from fuzzfarm.harness.workers.instrumentation import elf
+from fuzzfarm.harness.jobs import sanitized_libraries
 from fuzzfarm.targets.support.foreign_folders import NO_SOURCES, walk
 
 if TYPE_CHECKING:
@@ -73,7 +73,9 @@ def find(code: Code, folders: tuple[str, ...] = ()) -> tuple[str, ...]:
             roots += _editable_roots(info)
     for module in code.modules:
         paths += _libraries_of(module, roots)
-    return tuple(filter(elf.instrumented, sorted(set(map(os.path.realpath, paths)))))
+    return tuple(
+        filter(sanitized_libraries.instrumented, sorted(set(map(os.path.realpath, paths))))
+    )
 
 
 def distributions(code: Code) -> dict[str, str]:
@@ -163,3 +165,19 @@ def _read(path: str) -> str:
         return pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
     except OSError:
         return ""
+
+
+def counters_in(paths: Iterable[str]) -> dict[str, list[int]]:
+    """Return the value of `Spec.counters`. A worker in a pinned environment has no pyelftools."""
+    found = ((path, sanitized_libraries.instrumented(path)) for path in paths)
+    return {path: [it.counters_at, it.counters] for path, it in found if it is not None}
+
+
+@functools.cache
+def words_in(paths: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the value of `Spec.extension_words`."""
+    from fuzzfarm.harness.workers.instrumentation import code_words
+    from fuzzfarm.targets.toolkit.binaries.constants import library_words
+
+    words = code_words.best({word for path in paths for word in library_words(path)})
+    return tuple(word.decode("latin-1") for word in words)

@@ -251,7 +251,8 @@ class Job:
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
             memory_limit=memory_limit,
-            extensions=self.extensions if variables else (),
+            counters=extensions.counters_in(self.extensions) if variables else {},
+            extension_words=extensions.words_in(self.extensions) if variables else (),
             builds=tuple(str(build.folder) for build in self.environment.builds),
             variables=variables,
             tests_project=engine.capabilities.tests_project,
@@ -444,10 +445,10 @@ def _prepared(item: Selected, home: Home) -> Selected:
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:
     if item.version is None and not with_:
         return Environment(pathlib.Path(sys.executable), None)
-    from fuzzfarm.harness.jobs.environments import prepare  # it is slow to import
+    from fuzzfarm.harness.jobs.environments import brought_for, prepare  # it is slow to import
 
     with progress.phase("installing the pinned packages"):
-        return prepare(home.envs, item.subject, item.version, with_, item.found.brings)
+        return prepare(home.envs, item.subject, item.version, with_, brought_for(item))
 
 
 @functools.cache  # each stored crash asks several times, and parsing the metadata is slow

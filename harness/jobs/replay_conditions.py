@@ -38,7 +38,6 @@ _SYMBOLS: Final = {
     _UNDEFINED: (b"__ubsan_handle_",),
 }
 SANITIZERS: Final = frozenset(_SYMBOLS)
-_X86_64: Final = 62
 _CALL: Final = re.compile(rb"\xe8(?=(....))", re.DOTALL)
 # These names are stored with crashes and regression inputs.
 TIME: Final = "the time limit in seconds"
@@ -317,7 +316,7 @@ def _may_call_handlers(path: pathlib.Path) -> bool:
     from fuzzfarm.targets.toolkit.binaries import elf
 
     binary = elf.read(path)
-    if binary is None or binary.machine != _X86_64:
+    if binary is None or not binary.is_x86_64:
         return True
     handlers = {
         symbol.address

@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.workers.instrumentation import elf
+from fuzzfarm.harness.jobs import sanitized_libraries
 from fuzzfarm.harness.workers.sanitizer import ORIGINAL
 from fuzzfarm.targets.support.errors import MissingError
 
@@ -85,7 +85,11 @@ def _libraries(extensions: Sequence[str]) -> list[pathlib.Path]:
     runtime = require(extensions[0])
     mutators = [path for name in _MUTATORS for path in runtime.parent.glob(f"atheris/{name}.*so")]
     # gcc links each library to its own runtime, and a process can have only one.
-    linked = (found.runtime for found in map(elf.instrumented, extensions) if found is not None)
+    linked = (
+        found.runtime
+        for found in map(sanitized_libraries.instrumented, extensions)
+        if found is not None
+    )
     return [pathlib.Path(next(filter(None, linked), runtime)), *mutators]
 
 

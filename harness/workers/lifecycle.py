@@ -160,7 +160,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     confinement.begin_loading(spec, spec.loaded_files)
     loaded_files.log = spec.loaded_files
     loaded_files.preload = str(pathlib.Path(__file__).with_name("loaded_scripts.cjs"))
-    native_counters.configure(spec.extensions)
+    native_counters.configure(spec.counters)
     exclusions.configure(spec.uninstrumented, spec.folder)
     if spec.focus:
         changed_statements.follow_threads()
@@ -196,10 +196,8 @@ def _prepare_code(spec: Spec, loaded: Loaded, without: Collection[str] = ()) -> 
     else:
         modules = _modules_of(loaded.suite.is_own)
         words = code_words.best(code_words.words_in({*modules}.difference(without)))
-    if spec.extensions:
-        from fuzzfarm.targets.toolkit.binaries.constants import library_words
-
-        words = code_words.best(set(words).union(*map(library_words, spec.extensions)))
+    if spec.extension_words:
+        words = code_words.best({*words, *(it.encode("latin-1") for it in spec.extension_words)})
     vocabulary.set_words(code_words.without_secrets(words, spec.secrets))
     cpu_time.bare = Bare(modules)
 

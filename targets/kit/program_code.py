@@ -107,7 +107,7 @@ def code_of(record: Mapping[str, Any]) -> Code:
 
 def _is_compiled(program: ProgramSettings) -> bool:
     file = pathlib.Path(program.project, program.file)
-    return file.is_relative_to(program.project) and elf.read(file) is not None
+    return file.is_relative_to(program.project) and elf.is_elf(file)
 
 
 def _interface(

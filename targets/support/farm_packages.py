@@ -42,7 +42,7 @@ SUPERVISOR_LIBRARIES = frozenset(
         "click", "coverage", "github", "hypothesis", "jinja2", "markupsafe", "obstore",
         "packaging", "prometheus_client", "pygal", "pyrage", "requests", "rich", "unearth",
         "urllib3", "uv", "cryptography", "dask", "distributed", "pathspec", "psutil",
-        "_hypothesis_globals", "sortedcontainers",
+        "dotenv", "elftools", "tomlkit", "_hypothesis_globals", "sortedcontainers",
     )
 )  # fmt: skip
 """The libraries of the farm's commands. A command runs no code under test, so it uses its own."""

@@ -145,7 +145,12 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
     def make(name: str, limit_s: float) -> Environment:
         try:
             return environments.prepare(
-                home.envs, selected.subject, name, with_, selected.found.brings, limit_s
+                home.envs,
+                selected.subject,
+                name,
+                with_,
+                environments.brought_for(selected),
+                limit_s,
             )
         except MissingError:
             if with_ or requirements.installed(package) != name:

@@ -19,7 +19,6 @@ GIVE_UP: Final = 79
 """The exit code with which the library asks for a new process."""
 NO_PIPE: Final = 78
 """The exit code of the library after the target has closed the pipe for its events."""
-_X86_64: Final = 62
 _DRIVER: Final = "_ZN6fuzzer12FuzzerDriverEPiPPPcPFiPKhmE"
 _COVERAGE: Final = ("_ZN6fuzzer3TPCE", "_ZN6fuzzer7TracePC19ClearInlineCountersEv")
 _RESET_DEPTH: Final = "_ZN6fuzzer7TracePC18RecordInitialStackEv"
@@ -90,7 +89,7 @@ class Event(NamedTuple):
 
 def obstacle(elf: Elf) -> str:
     """Return why the library cannot be loaded into a binary, or "" if it can."""
-    if elf.machine != _X86_64 or not elf.is_dynamic:
+    if not elf.is_x86_64 or not elf.is_dynamic:
         return "it is not a dynamically linked x86-64 program"
     if not elf.symbols:
         return "it is stripped"

@@ -83,7 +83,16 @@ def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     assert output_of(python, discovered) == "0"
     if importlib.util.find_spec("atheris") is not None:
         assert output_of(python, "import atheris; print(callable(atheris.Setup))") == "True"
-    for absent in ("click", "packaging", "hiredis", "redis", "rich"):
+    for absent in (
+        "click",
+        "packaging",
+        "hiredis",
+        "redis",
+        "rich",
+        "dotenv",
+        "elftools",
+        "tomlkit",
+    ):
         assert f"No module named '{absent}'" in output_of(python, f"import {absent}")
     order = output_of(python, "import sys; print(*sys.path[-2:])").split()
     assert [pathlib.Path(path).name for path in order] == ["site-packages", "bring"]

@@ -15,13 +15,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
+from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages, sanitized_libraries
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.harness.tests.test_packaging import pinned
-from fuzzfarm.harness.workers.instrumentation import elf
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries.constants import library_words
 
@@ -119,13 +118,13 @@ def fix(farm: Farm) -> None:
 def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> None:
     """The library has counters and words, and is in the state directory alone."""
     (library,) = built.rglob("*.so")
-    found = elf.instrumented(str(library))
+    found = sanitized_libraries.instrumented(str(library))
     assert library.is_relative_to(built / "home" / "instrumented")
     assert found is not None
     assert found.counters > 10
     assert {b"NULL", b"HERE", b"x", b"y#"} <= library_words(str(library))
-    assert elf.instrumented(sys.executable) is None
-    assert elf.instrumented(__file__) is None
+    assert sanitized_libraries.instrumented(sys.executable) is None
+    assert sanitized_libraries.instrumented(__file__) is None
 
 
 @pytest.mark.integration

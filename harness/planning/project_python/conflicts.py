@@ -23,6 +23,7 @@ WORKER_LIBRARIES: Final = frozenset(
         "packaging",
         "prometheus-client",
         "psutil",
+        "pyelftools",
         "pyjwt",
         "requests",
         "schemathesis",

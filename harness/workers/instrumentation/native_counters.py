@@ -5,24 +5,27 @@ from __future__ import annotations
 import ctypes
 import os
 import sys
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
 
-from fuzzfarm.harness.workers.instrumentation import elf
 
-_libraries: Final[dict[str, elf.SanitizedLibrary]] = {}
+class _Library(NamedTuple):
+    counters_at: int
+    counters: int
+
+
+_libraries: Final[dict[str, _Library]] = {}
 _addresses: Final[dict[str, int]] = {}
 """The address of the counters of each library that is loaded."""
 _modules = 0
 """The number of imported modules when `_addresses` was last updated."""
 
 
-def configure(paths: Iterable[str]) -> None:
-    """Use the counters of these libraries, which may be loaded later."""
-    for path in paths:
-        library = elf.instrumented(path)
-        if library is not None and library.counters:
-            _libraries[os.path.realpath(path)] = library
+def configure(counters: Mapping[str, Sequence[int]]) -> None:
+    """Use the counters in `Spec.counters`, whose libraries may be loaded later."""
+    for path, (address, count) in counters.items():
+        if count:
+            _libraries[os.path.realpath(path)] = _Library(address, count)
 
 
 def covers(path: str) -> bool:

@@ -153,12 +153,14 @@ class Spec:
     """The files that a fork server collects for this job and others, or empty."""
     waits_for_server: bool = False
     """Whether an execution may sleep for its whole time limit without being a hang."""
-    extensions: tuple[str, ...] = ()
-    """The instrumented shared libraries of the subject."""
+    counters: dict[str, list[int]] = dataclasses.field(default_factory=dict, hash=False)
+    """The address and the number of the coverage counters of each instrumented extension."""
+    extension_words: tuple[str, ...] = ()
+    """The constants of those extensions, as Latin-1."""
     builds: tuple[str, ...] = ()
     """The folders of instrumented builds, which come first in `sys.path`."""
     variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
-    """The further environment variables with which a Python child must start for `extensions`."""
+    """The further environment variables with which a Python child must start for extensions."""
 
     described: str = ""
     """The subject as JSON if the supervisor has described it (see `Subject.describe`)."""

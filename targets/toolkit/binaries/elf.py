@@ -1,4 +1,8 @@
-"""Reads the sections and symbols of a 64-bit ELF executable, without running it."""
+"""Reads the sections and symbols of a 64-bit ELF executable, without running it.
+
+pyelftools reads the headers. The tables of symbols and relocations are unpacked at once instead,
+because pyelftools takes seconds for those of a large program, and every replay reads them.
+"""
 
 from __future__ import annotations
 
@@ -9,19 +13,16 @@ import pathlib
 import re
 import struct
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import IO, Final, NamedTuple, cast
 
 _MAGIC: Final = b"\x7fELF\x02\x01"
 """The first bytes of a little-endian file with 64-bit addresses."""
-_HEADER: Final = struct.Struct("<16xHH12xQQ6xHHHHH")
-_SEGMENT_TYPE: Final = struct.Struct("<I")
-_SECTION: Final = struct.Struct("<II8xQQQI")
 _SYMBOL: Final = struct.Struct("<IBxHQQ")
 _RELOCATION: Final = struct.Struct("<Q8xQ")
 _PAIR: Final = struct.Struct("<QQ")
 _STUB_BYTES: Final = 16
 _USUAL_UNWIND_TABLE: Final = b"\x01\x1b\x03\x3b"
-_EXECUTABLE, _INTERPRETER, _NEEDED, _RUN_PATHS = 2, 3, 1, (15, 29)
+_NEEDED, _RUN_PATHS = 1, (15, 29)
 RUNTIME: Final = re.compile(
     r"_Z[A-Z]*\d+(?:fuzzer|__(?:[almt]san|ubsan|sanitizer|interception|cxxabiv1))|_ZN?K?St"
     r"|_+(?:[almt]san|ubsan|sanitizer|interceptor|rust)_|rust_|_Z(?:n[wa]|d[la])"
@@ -31,15 +32,14 @@ RUNTIME: Final = re.compile(
 
 
 class Section(NamedTuple):
-    """A section's position in memory and in the file, and the index of the one with its names."""
+    """A section's position in memory and in the file."""
 
     address: int
     offset: int
     size: int
-    link: int
 
 
-_NO_SECTION: Final = Section(0, 0, 0, 0)
+_NO_SECTION: Final = Section(0, 0, 0)
 
 
 class Symbol(NamedTuple):
@@ -54,31 +54,26 @@ class Elf:
     """An executable, which is mapped into memory."""
 
     def __init__(self, data: mmap.mmap) -> None:
+        from elftools.elf.elffile import ELFFile
+
         self._data = data
-        kind, self.machine, segments, sections, *rest = _HEADER.unpack_from(data)
-        segment_size, segment_count, section_size, section_count, names = rest
-        starts = (segments + index * segment_size for index in range(segment_count))
-        self.is_dynamic = any(
-            _SEGMENT_TYPE.unpack_from(data, start)[0] == _INTERPRETER for start in starts
-        )
-        self.is_program = kind == _EXECUTABLE or self.is_dynamic
-        rows = [
-            _SECTION.unpack_from(data, sections + index * section_size)
-            for index in range(section_count)
-        ]
-        self._by_index = [Section(*row[2:]) for row in rows]
+        file = ELFFile(cast("IO[bytes]", data))
+        self.is_x86_64 = file["e_machine"] == "EM_X86_64"
+        self.is_dynamic = any(file.iter_segments("PT_INTERP"))
+        self.is_program = file["e_type"] == "ET_EXEC" or self.is_dynamic
         self._sections = {
-            self._text(self._by_index[names].offset + row[0]): Section(*row[2:]) for row in rows
+            it.name: Section(it["sh_addr"], it["sh_offset"], it["sh_size"])
+            for it in file.iter_sections()
         }
 
     def section(self, name: str) -> bytes:
         """Return the content of a section, which is empty if there is none."""
-        _, offset, size, _ = self._sections.get(name, _NO_SECTION)
+        _, offset, size = self._sections.get(name, _NO_SECTION)
         return self._data[offset : offset + size]
 
     def addresses(self, name: str) -> range:
         """Return the addresses at which a section is loaded."""
-        address, _, size, _ = self._sections.get(name, _NO_SECTION)
+        address, _, size = self._sections.get(name, _NO_SECTION)
         return range(address, address + size)
 
     @functools.cached_property
@@ -150,15 +145,13 @@ class Elf:
 
     def mentions(self, text: bytes) -> bool:
         """Return whether the program's constants contain the text."""
-        _, offset, size, _ = self._sections.get(".rodata", (0, 0, len(self._data), 0))
+        _, offset, size = self._sections.get(".rodata", (0, 0, len(self._data)))
         return self._data.find(text, offset, offset + size) >= 0
 
     @functools.cached_property
     def symbols(self) -> list[Symbol]:
         """The defined symbols, sorted by address. A stripped file has none."""
-        if ".symtab" not in self._sections:
-            return []
-        names = self._by_index[self._sections[".symtab"].link].offset
+        names = self.file_offset(".strtab")
         return sorted(
             Symbol(address, size, self._text(names + name))
             for name, _, section, address, size in _SYMBOL.iter_unpack(self.section(".symtab"))
@@ -184,8 +177,10 @@ def read(path: str | pathlib.Path) -> Elf | None:
     """Return the ELF file at a path, or None if it is something else or is damaged."""
     if not is_elf(path):
         return None
+    from elftools.common.exceptions import ELFError
+
     try:
         with pathlib.Path(path).open("rb") as file:
             return Elf(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
-    except (OSError, ValueError, IndexError, OverflowError, struct.error):
+    except (OSError, ValueError, OverflowError, AssertionError, ELFError):
         return None
