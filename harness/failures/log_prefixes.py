@@ -10,9 +10,7 @@ MAX_PREFIX = 200
 MAX_LINE = 10_000
 """The maximum number of characters of a line that are examined."""
 
-_COLOUR = re.compile(
-    r"(?:\x1b|#033)\[[0-9;]*[mK]"
-)  # sanitizers and Python 3.13 colour their reports
+_COLOUR = re.compile(r"\x1b\[[0-9;]*[mK]")  # sanitizers and Python 3.13 colour their reports
 _CHANGING = re.compile(r" *\d+(?:[-:./,T]\d+)+|\d{10,}|^ *\d+(?=\W)")
 """The parts of a log prefix that change from line to line: dates, times and line numbers."""
 
@@ -23,17 +21,9 @@ def writer_pattern(prefix: str) -> str:
 
 
 def plain_lines(text: str) -> list[str]:
-    """Split a log into lines, and remove colours, non-breaking spaces and rsyslog's escapes."""
+    """Split a log into lines, and remove colours and non-breaking spaces."""
     plain = _COLOUR.sub("", text).replace("\xa0", " ").replace("\r\n", "\n").replace("\r", "\n")
-    if "#01" not in plain:
-        return plain.split("\n")
-    return [part for line in plain.split("\n") for part in _unescaped(line)]
-
-
-def _unescaped(line: str) -> list[str]:
-    """Split a line at rsyslog's escaped line breaks. A single `#012` may be ordinary text."""
-    line = re.sub(r"(?:(?<= )|(?<=#012))#011", "\t", line)
-    return line.replace("#015#012", "#012").split("#012") if line.count("#012") > 1 else [line]
+    return plain.split("\n")
 
 
 def shape(before: str, following: Sequence[str]) -> str:

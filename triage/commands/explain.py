@@ -11,10 +11,11 @@ import click
 from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.masked import Scope, masked
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.support.home import default_root, find_home
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.explain import ComparedFailure, explain, lines, to_json
-from fuzzfarm.triage.tracebacks.files import failure_in
+from fuzzfarm.triage.log_files import end
 
 
 @click.command("explain")
@@ -59,7 +60,7 @@ def _side(name: str, home: pathlib.Path | None) -> ComparedFailure:
             name, example.failure, example.own, crash.target, crash.package, crash.id
         )
     try:
-        failure = failure_in(file)
+        failure = read(end(file))
     except OSError as error:
         raise FarmError(f"{name}: {error.strerror or type(error).__name__}") from error
     if failure is None:

@@ -16,9 +16,8 @@ from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.triage.log_files import doubt, end
 from fuzzfarm.triage.text import safe
-from fuzzfarm.triage.tracebacks.caveats import doubt
-from fuzzfarm.triage.tracebacks.files import end
 
 
 @click.command("fingerprint")
@@ -37,7 +36,7 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
       triage fingerprint server.log       # name the last failure in a log
       triage fingerprint one.txt two.txt  # compare two tracebacks
 
-    A file holds a traceback, a Rust or Go panic, or a report of a sanitizer, libFuzzer or
+    A file holds a plain traceback, a Rust or Go panic, or a report of a sanitizer, libFuzzer or
     faulthandler, possibly inside a log. Each output line has the file's name, a tab and the
     fingerprint, in the order of the arguments. With --died, a log without a report is fingerprinted
     by its last message.

@@ -25,7 +25,7 @@ from fuzzfarm.harness.support.home import Home, default_root, home_option, open_
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.crash_table import Table
-from fuzzfarm.triage.importing.entry import Budget, SkippedItem
+from fuzzfarm.triage.importing.entry import SkippedItem
 from fuzzfarm.triage.importing.importer import CrashImporter, ImportAccount
 from fuzzfarm.triage.importing.inputs import job_of
 from fuzzfarm.triage.importing.names import SCRATCH
@@ -100,7 +100,7 @@ def command(
     store, registry = open_home(home or default_root()), discover()
     job = job_of(on, registry, store) if on else None
     with _scratch(store) as folder:
-        intake = CrashImporter(store, registry, folder, Budget(max_mib << 20), is_trusted=trusted)
+        intake = CrashImporter(store, registry, folder, max_mib << 20, is_trusted=trusted)
         for path in paths:
             intake.take(path, as_input=job is not None)
         if job is not None:

@@ -1,4 +1,4 @@
-"""One file of an import, from a folder or an archive, and the size limits of an import."""
+"""One file of an import, from a folder or an archive."""
 
 from __future__ import annotations
 
@@ -12,8 +12,6 @@ from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 
 FILE_BYTES = LARGEST_BYTES
 """The size limit of one file; a larger file is rejected."""
-ENTRIES = 200_000
-"""The most archive entries that one import examines."""
 LINK = "a link, which is not followed"
 """The reason for rejecting a link."""
 NAME_LETTERS = 200
@@ -22,10 +20,6 @@ NAME_LETTERS = 200
 
 class RefusedError(Exception):
     """One file cannot be imported, but the import can continue."""
-
-
-class FullError(Exception):
-    """A limit of the import is reached, so nothing more is extracted."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -72,32 +66,6 @@ class ImportedFile:
             if error.errno == errno.ELOOP:
                 raise RefusedError(LINK) from error
             raise RefusedError(error.strerror or type(error).__name__) from error
-
-
-class Budget:
-    """The bytes and entries that may still be extracted from all archives of one import."""
-
-    def __init__(self, total_bytes: int, entries: int = ENTRIES) -> None:
-        self.total_bytes = total_bytes
-        self._bytes = total_bytes
-        self._entries = entries
-        self.spent = 0
-
-    def enter(self) -> None:
-        """Count one entry; raise FullError if there are too many."""
-        self._entries -= 1
-        if self._entries < 0:
-            raise FullError(f"more than {ENTRIES} entries: the rest is not read")
-
-    def spend(self, size_bytes: int) -> None:
-        """Count extracted bytes; raise FullError if there are too many."""
-        self._bytes -= size_bytes
-        self.spent += size_bytes
-        if self._bytes < 0:
-            raise FullError(
-                f"the unpacked size is more than {self.total_bytes >> 20} MiB: the rest is not "
-                "read; raise --max-mib to allow more"
-            )
 
 
 def too_big(limit: int) -> str:

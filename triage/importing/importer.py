@@ -35,11 +35,11 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import BrokenCheckError
 from fuzzfarm.triage.importing import stored
 from fuzzfarm.triage.importing.archives import Unpacker
-from fuzzfarm.triage.importing.entry import Budget, ImportedFile, RefusedError, SkippedItem
+from fuzzfarm.triage.importing.entry import ImportedFile, RefusedError, SkippedItem
 from fuzzfarm.triage.importing.inputs import crash_of, run_of
 from fuzzfarm.triage.importing.names import SourceFiles, is_input, marks_artifact, sort
 from fuzzfarm.triage.importing.sources import opened
-from fuzzfarm.triage.tracebacks.files import end
+from fuzzfarm.triage.log_files import end
 
 LOG_SUFFIXES = (".log", ".txt", ".out", ".err")
 """The suffixes of the files in a folder or an archive that are searched for a report."""
@@ -80,7 +80,7 @@ class ImportAccount:
 
 
 class CrashImporter:
-    """One import into the state directory `home`, with a scratch folder and a size budget.
+    """One import into the state directory `home`, with a scratch folder and a size limit.
 
     Stored values that are rebuilt by running code are imported only if the source `is_trusted`.
     """
@@ -90,7 +90,7 @@ class CrashImporter:
         home: Home,
         registry: Registry,
         scratch: pathlib.Path,
-        budget: Budget,
+        limit_bytes: int,
         *,
         is_trusted: bool,
     ) -> None:
@@ -98,7 +98,7 @@ class CrashImporter:
         self._registry = registry
         self._home = home
         self._is_trusted = is_trusted
-        self._unpacker = Unpacker(scratch, budget)
+        self._unpacker = Unpacker(scratch, limit_bytes)
         self._rulings: dict[str, Rulings] = {}
         self._inputs: list[ImportedFile] = []
         self._reports: list[LoggedFailure] = []

@@ -8,7 +8,6 @@ from __future__ import annotations
 import dataclasses
 import itertools
 import re
-import unicodedata
 from collections.abc import Iterable
 
 from fuzzfarm.triage.importing.entry import ImportedFile, RefusedError
@@ -28,7 +27,7 @@ _LIBFUZZER = re.compile(
 _CLUSTERFUZZ = re.compile(r"clusterfuzz-testcase-(?:minimized-)?[\w.-]+")
 _AFL = re.compile(r"id[:_]\d{6}(?:\D.*)?")  # `_` on file systems without colons
 _AFL_FOLDER = re.compile(r"(?:crashes|hangs)(?:[._-].*)?")  # AFL++ adds a date on resuming
-_ARCHIVE = re.compile(r".+\.(?:zip|tar|tgz|txz|tbz2?|tar\.(?:gz|xz|bz2|zst))", re.IGNORECASE)
+_ARCHIVE = re.compile(r".+\.(?:zip|tar|tgz|txz|tbz2?|tar\.(?:gz|xz|bz2))", re.IGNORECASE)
 _RENAMED = re.compile(
     r"(?:\.(?:txt|bin|dat|raw|log|dms|gz|bz2|xz)|\.\d{1,3}| ?\((?:\d{1,3}|copy(?: \d+)?)\)"
     r"|(?: -)?[ ._](?:copy|kopie|copie|copia)| \d{1,3}|(?<=[0-9a-f]{40})[-_]\d{1,3})+$",
@@ -95,11 +94,6 @@ def cleaned(name: str) -> str:
     if ".." in parts:
         raise RefusedError("its name leads out of the archive")
     return "/".join(parts)
-
-
-def alike(name: str) -> str:
-    """Return a key that ignores case and Unicode composition, as some file systems do."""
-    return unicodedata.normalize("NFC", name).casefold()
 
 
 def is_archive(name: str) -> bool:

@@ -9,14 +9,13 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.importing.archives import Unpacker, is_packed
+from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import LINK, ImportedFile, SkippedItem
 from fuzzfarm.triage.importing.names import (
     CRASH_FILES,
     PASSED,
     SCRATCH,
     is_archive,
-    is_input,
     is_packed_input,
     is_passed,
 )
@@ -57,34 +56,21 @@ def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[ImportedFile | 
         yield from _expanded(_walk(source.resolve(), name, label), unpacker, NESTED)
     elif not source.is_file():
         yield SkippedItem(label, "not a plain file")
-    elif not is_input(name, alone=True) and (is_archive(name) or is_packed(file.path)):
-        yield from _expanded(iter([file]), unpacker, NESTED, packed=True)
     else:
-        yield unpacker.inflate(file) if is_packed_input(name) else file
+        yield from _expanded(iter([file]), unpacker, NESTED)
 
 
 def _expanded(
-    entries: Iterator[ImportedFile | SkippedItem],
-    unpacker: Unpacker,
-    nested: int,
-    *,
-    packed: bool = False,
+    entries: Iterator[ImportedFile | SkippedItem], unpacker: Unpacker, nested: int
 ) -> Iterator[ImportedFile | SkippedItem]:
-    """Yield the entries, with each archive replaced by its files.
-
-    With `packed`, every entry is treated as an archive.
-    """
+    """Yield the entries, with each archive replaced by its files."""
     for entry in entries:
-        if (
-            isinstance(entry, ImportedFile)
-            and is_packed_input(entry.name)
-            and not is_passed(entry.name)
-        ):
-            yield unpacker.inflate(entry)
-        elif isinstance(entry, SkippedItem) or not (packed or is_archive(entry.name)):
+        if isinstance(entry, SkippedItem) or is_passed(entry.name):
             yield entry
-        elif is_passed(entry.name):
-            continue
+        elif is_packed_input(entry.name):
+            yield SkippedItem(entry.label, "a compressed input: unpack it first")
+        elif not is_archive(entry.name):
+            yield entry
         elif nested < 0:
             yield SkippedItem(entry.label, "archives are nested too deeply: unpack it first")
         else:

@@ -1,7 +1,6 @@
 """Triage of files that users bring: edited code, broken scripts, renamed files and rulings."""
 
 import dataclasses
-import gzip
 import json
 import tarfile
 
@@ -13,8 +12,8 @@ from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.names import is_input
+from fuzzfarm.triage.log_files import doubt
 from fuzzfarm.triage.similarity import likenesses
-from fuzzfarm.triage.tracebacks.caveats import doubt
 
 NAME = "crash-" + "1a" * 20
 OUT = "IndexError: list assignment index out of range"
@@ -36,7 +35,10 @@ def name(text):
 @pytest.mark.parametrize(
     ("before", "after"),
     [
-        (trace(INT, "if int(a) > 2:"), trace(INT, "if self.off or int(a) > 2 or b:")),
+        (
+            trace(INT, "if int(a) > 2:\n       ^^^^^^"),
+            trace(INT, "if self.off or int(a) > 2 or b:\n                   ^^^^^^"),
+        ),
         (trace(OUT, "self.rows[at] = 1"), trace(OUT, "f1(self.rows, at, 1)", "items[at] = new")),
         (trace("AssertionError", "assert self.ok"), trace("AssertionError", "assert self.ok or b")),
         (
@@ -71,7 +73,7 @@ def test_a_sleeping_thread_does_not_name_an_abort():
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        (trace(INT, "total = add(int(a))"), ""),
+        (trace(INT, "total = add(int(a))\n                ^^^^^^"), ""),
         (trace("IndexError: x", "self.a[i] + self.b[i]"), "nothing marks"),
         (trace(INT, ""), "the failing line"),
         (trace("Empty: no", "raise Empty('no') from error"), "the error has a cause"),
@@ -107,11 +109,11 @@ def test_renamed_crash_files_are_known(end):
 def test_downloads_and_a_tar_of_a_home_are_imported(tmp_path):
     farm, got = Farm(tmp_path / "home", tmp_path), tmp_path / "got"
     (got / "__MACOSX").mkdir(parents=True)
-    (got / f"{NAME} (1).gz").write_bytes(gzip.compress(b":-5\r\n"))
+    (got / f"{NAME} (1)").write_bytes(b":-5\r\n")
     for beside in (f"__MACOSX/._{NAME}", f"._{NAME}"):
         (got / beside).write_bytes(b"\0\5\26\7")
     done = farm.triage("import", "got", "--on", "resp:parse@reference+echo", "--json")
-    assert json.loads(done.stdout)["passed"] == [f"got/{NAME} (1).gz"]
+    assert json.loads(done.stdout)["passed"] == [f"got/{NAME} (1)"]
     farm.fuzz("run", "resp:parse@reference+echo", "--executions", "300")
     (farm.home / "envs").mkdir(exist_ok=True)
     (farm.home / "envs" / "python").symlink_to("/nowhere")
@@ -123,7 +125,7 @@ def test_downloads_and_a_tar_of_a_home_are_imported(tmp_path):
     assert other.crashes.keys() == farm.crashes.keys() != set()
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252"])
 def test_rulings_are_read_as_people_leave_them(tmp_path, encoding):
     item = '{"crash": " Crash-0123456789AB", "where": "é,]",},'
     text = f'{{"format": 1, "accepted": [], "merged": [],\r\n"split": [{item}]}}'

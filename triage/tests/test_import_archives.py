@@ -18,10 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.triage.importing import archives
-from fuzzfarm.triage.importing.archives import Unpacker, is_packed
-from fuzzfarm.triage.importing.entry import FILE_BYTES, Budget, ImportedFile, SkippedItem
-from fuzzfarm.triage.importing.streams import LZMA_BYTES
+from fuzzfarm.triage.importing.archives import MEMBER_BYTES, Unpacker
+from fuzzfarm.triage.importing.entry import ImportedFile, SkippedItem
 
 NAME = "crashes/crash-0123456789ab/input"
 OTHER = "crashes/crash-ba9876543210/input"
@@ -41,16 +39,18 @@ def take(tmp_path: Path) -> Callable[..., Taken]:
     folder = tmp_path / "scratch" / "below"
     folder.mkdir(parents=True)
 
-    def taken(data: bytes, total_bytes: int = 1 << 30, entries: int = 1000) -> Taken:
+    def taken(data: bytes, total_bytes: int = 1 << 30) -> Taken:
+        suffixes = {b"PK": "zip", b"\x1f\x8b": "tar.gz", b"BZ": "tar.bz2", b"\xfd7": "tar.xz"}
+        name = f"archive.{suffixes.get(data[:2], 'tar')}"
         archive = tmp_path / "archive"
         archive.write_bytes(data)
-        unpacker = Unpacker(folder, Budget(total_bytes, entries))
-        found = list(unpacker.unpack(ImportedFile("archive", archive, "archive", 1e9)))
+        unpacker = Unpacker(folder, total_bytes)
+        found = list(unpacker.unpack(ImportedFile(name, archive, "archive", 1e9)))
         written = {path for path in tmp_path.rglob("*") if not path.is_dir()} - {archive}
         assert all(path.parent == folder and path.name.isdecimal() for path in written)
         assert not any(path.is_symlink() for path in written)
         files = {
-            item.name.removeprefix("archive/"): item.content()
+            item.name.removeprefix(f"{name}/"): item.content()
             for item in found
             if isinstance(item, ImportedFile)
         }
@@ -103,7 +103,7 @@ PACKERS: dict[str, Callable[[bytes], bytes]] = {
     "bz2": bz2.compress,
     "xz": lzma.compress,
     "two streams": lambda data: gzip.compress(data[:700]) + gzip.compress(data[700:]),
-    "two xz": lambda data: lzma.compress(data[:700]) + lzma.compress(data[700:]) + bytes(8),
+    "two xz": lambda data: lzma.compress(data[:700]) + lzma.compress(data[700:]),
 }
 
 
@@ -135,18 +135,6 @@ def test_no_path_escapes(take: Callable[..., Taken], pack: Callable[..., bytes],
     assert taken.refused[0].startswith(f"archive:{name}: its name ")
 
 
-def linked() -> zipfile.ZipInfo:
-    info = zipfile.ZipInfo(NAME)
-    info.create_system, info.external_attr = 3, 0o120777 << 16
-    return info
-
-
-def piped() -> zipfile.ZipInfo:
-    info = zipfile.ZipInfo(NAME)
-    info.create_system, info.external_attr = 3, 0o010644 << 16
-    return info
-
-
 def encrypted() -> bytes:
     data = bytearray(zipped((NAME, b"secret"), (OTHER, b"good")))
     data[6] |= 1  # flags in the local header and in the directory
@@ -167,59 +155,45 @@ def broken_checksum() -> bytes:
     return bytes(data)
 
 
-def sparse() -> bytes:
-    """Return a tar with a sparse file in GNU's old format."""
-    info = special(tarfile.GNUTYPE_SPARSE)
-    return tarred(info, (OTHER, b"good"))
-
-
-ONE_REFUSED: dict[str, tuple[bytes, str]] = {
-    "link": (zipped((linked(), b"/etc/passwd"), (OTHER, b"good")), "a link"),
-    "pipe": (zipped((piped(), b""), (OTHER, b"good")), "a device"),
-    "encrypted": (encrypted(), "encrypted"),
-    "two names": (renamed_inside(), "BadZipFile"),
-    "checksum": (broken_checksum(), "Bad CRC"),
-    "case": (
-        zipped((OTHER, b"good"), (OTHER.upper().replace("INPUT", "input"), b"")),
-        "two entries",
-    ),
-    "tar link": (tarred(special(tarfile.SYMTYPE), (OTHER, b"good")), "a link"),
-    "tar hard link": (tarred(special(tarfile.LNKTYPE, link=OTHER), (OTHER, b"good")), "a link"),
-    "tar pipe": (tarred(special(tarfile.FIFOTYPE), (OTHER, b"good")), "a device"),
-    "tar device": (tarred(special(tarfile.CHRTYPE), (OTHER, b"good")), "a device"),
-    "tar holes": (sparse(), "a sparse file"),
-    "tar twice": (tarred((OTHER, b"good"), (OTHER, b"evil")), "two entries with this name"),
-}
-
-
-@pytest.mark.parametrize("how", ONE_REFUSED)
-def test_an_entry_that_is_no_plain_file_is_rejected_alone(
-    take: Callable[..., Taken], how: str
-) -> None:
-    """Links, devices, and encrypted, duplicate or inconsistent entries each get one line.
-
-    The other entries are extracted.
-    """
-    data, reason = ONE_REFUSED[how]
-    taken = take(data)
+@pytest.mark.parametrize(
+    "kind",
+    [tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE, tarfile.CHRTYPE, tarfile.GNUTYPE_SPARSE],
+)
+def test_a_member_that_is_no_plain_file_is_rejected_alone(take, kind):
+    taken = take(tarred(special(kind), (OTHER, b"good")))
     assert taken.files == {OTHER: b"good"}
+    assert taken.refused == [
+        f"archive:{NAME}: a link, a device or a sparse file, which is not read"
+    ]
+
+
+def test_a_link_in_a_zip_is_not_followed(take):
+    link = zipfile.ZipInfo(NAME)
+    link.create_system, link.external_attr = 3, 0o120777 << 16
+    assert take(zipped((link, b"../../archive"))).files == {NAME: b"../../archive"}
+
+
+def too_small() -> bytes:
+    """Return a zip that declares a hundred bytes for a file of a megabyte."""
+    data = bytearray(zipped((NAME, bytes(1 << 20))))
+    for at in (18 + 4, data.index(b"PK\x01\x02") + 24):
+        data[at : at + 4] = struct.pack("<I", 100)
+    return bytes(data)
+
+
+@pytest.mark.parametrize("make", [encrypted, renamed_inside, broken_checksum, too_small])
+def test_a_damaged_zip_gets_one_line(take, make):
+    taken = take(make())
     (line,) = taken.refused
-    assert reason in line
-
-
-@pytest.mark.filterwarnings("ignore:Duplicate name")
-def test_a_name_twice_in_a_zip(take: Callable[..., Taken]) -> None:
-    """The first entry is used. Other programs use the last, so the duplicate is reported."""
-    taken = take(zipped((NAME, b"first"), (NAME, b"second")))
-    assert taken.files == {NAME: b"first"}
-    assert taken.refused == [f"archive:{NAME}: the archive has two entries with this name"]
+    assert line.startswith("archive: cannot be unpacked completely: ")
+    assert taken.files == {}
 
 
 def test_rare_packings_in_zips_are_rejected(take: Callable[..., Taken]) -> None:
     """No CI artifact uses these methods, and their decompressors can use unbounded memory."""
     for method in (zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA):
         (line,) = take(zipped((NAME, b"x"), method=method)).refused
-        assert f"unsupported zip method {method}" in line
+        assert f"zip method {method} is not read" in line
 
 
 def peak_mib() -> int:
@@ -237,22 +211,6 @@ def bomb_of_files(size_bytes: int) -> bytes:
         for _ in range(size_bytes >> 20):
             packed.write(bytes(1 << 20))
     return stream.getvalue()
-
-
-@pytest.mark.integration
-def test_one_file_has_a_cap(take: Callable[..., Taken]) -> None:
-    """In a zip, the real size counts and not the declared one."""
-    big = bytes(FILE_BYTES + 1)
-    assert take(zipped((NAME, big), (OTHER, b"good"))) == Taken(
-        {OTHER: b"good"}, [f"archive:{NAME}: more than 64 MiB in one file"]
-    )
-    lying = bytearray(zipped((NAME, big), (OTHER, b"good")))
-    directory = lying.index(b"PK\x01\x02")
-    for at in (18 + 4, directory + 24):  # it claims to have a hundred bytes
-        lying[at : at + 4] = struct.pack("<I", 100)
-    taken = take(bytes(lying))
-    assert taken.files == {OTHER: b"good"}
-    assert len(taken.refused) == 1
 
 
 @pytest.mark.integration
@@ -275,39 +233,35 @@ def test_entries_are_counted(take: Callable[..., Taken]) -> None:
     """A hundred thousand empty files have no bytes, but still cost time."""
     files = [(f"crashes/crash-{number:012x}/input", b"") for number in range(30)]
     for pack in (zipped, tarred):
-        taken = take(pack(*files), entries=20)
-        assert len(taken.files) == 20
-        assert "entries: the rest is not read" in taken.refused[0]
+        taken = take(pack(*files), total_bytes=20 * MEMBER_BYTES)
+        assert 0 < len(taken.files) <= 20
+        assert "the rest is not read" in taken.refused[0]
 
 
 @pytest.mark.integration
 def test_bombs_take_little_memory_and_time(take: Callable[..., Taken]) -> None:
-    """Gigabytes of zeros, endless headers and a huge dictionary each end with one line."""
+    """A huge file, endless headers and a huge directory each end with one line."""
     header = special(tarfile.GNUTYPE_LONGNAME)
     header.size = 1 << 30
     pax = special(tarfile.XHDTYPE)
     pax.size = 1 << 30
-    # Any other way to find matches begins by clearing a table of a gigabyte.
-    huge = {"id": lzma.FILTER_LZMA2, "dict_size": 1 << 30, "mf": lzma.MF_BT2}
-    huge_window = lzma.compress(b"x", filters=[huge])
     directory = bytearray(zipped((NAME, b"")))
     at = directory.rindex(b"PK\x05\x06")
     directory[at + 12 : at + 16] = struct.pack("<I", 1 << 30)
     bombs = {
-        "file": bomb_of_files(512 << 20),
+        "file": bomb_of_files(128 << 20),
         "long name": gzip.compress(header.tobuf(tarfile.GNU_FORMAT) + bytes(64 << 20)),
         "attributes": gzip.compress(pax.tobuf() + bytes(64 << 20)),
         "names of names": gzip.compress(_long_names(5000)),
-        "window": huge_window,
         "directory": bytes(directory),
     }
     before, began_s = peak_mib(), time.process_time()
     for name, bomb in bombs.items():
-        taken = take(bomb, total_bytes=256 << 20)
+        taken = take(bomb, total_bytes=32 << 20)
         assert taken.files == {}, name
         # the capped file has a line of its own
         assert len(taken.refused) == (2 if name == "file" else 1), name
-    assert peak_mib() - before < 128 + (LZMA_BYTES >> 20)
+    assert peak_mib() - before < 128
     assert time.process_time() - began_s < 20
 
 
@@ -332,7 +286,7 @@ def test_negative_sizes_do_not_turn_in_circles(take: Callable[..., Taken]) -> No
     assert time.process_time() - began_s < 5
 
 
-@pytest.mark.parametrize("pack", [zipped, tarred, gzipped])
+@pytest.mark.parametrize("pack", [zipped, gzipped])
 def test_a_truncated_archive_is_reported(
     take: Callable[..., Taken], pack: Callable[..., bytes]
 ) -> None:
@@ -364,39 +318,10 @@ def test_damage_never_breaks_the_farm(
         assert all(".." not in name.split("/") and name[:1] != "/" for name in taken.files)
 
 
-def test_archives_are_known_by_their_content(tmp_path: Path) -> None:
-    """The file name does not matter, and a damaged archive is still recognized."""
-    path = tmp_path / "artifact"
-    for data, packed in (
-        (zipped((NAME, b"")), True),
-        (tarred((NAME, b"")), True),
-        (gzip.compress(tarred((NAME, b""))), True),
-        (lzma.compress(tarred((NAME, b"")))[:20], True),
-        (gzip.compress(b"a log"), False),
-        (b"", False),
-        (b"Traceback", False),
-        (tarred(("inner.zip", zipped((NAME, b"")))), True),
-    ):
-        path.write_bytes(data)
-        assert is_packed(path) == packed
-
-
-def test_a_tar_whose_last_file_is_a_zip_is_a_tar(take: Callable[..., Taken]) -> None:
-    """A zip is recognized by its end, but this file begins like a tar."""
-    inner = zipped((OTHER, b"inner"), method=zipfile.ZIP_STORED)
-    assert set(take(tarred((NAME, b"abc"), ("inner.zip", inner))).files) == {NAME, "inner.zip"}
-
-
 def test_times_come_from_the_archive(tmp_path: Path) -> None:
     """A zip without dates gets the time of the archive file."""
     path = tmp_path / "archive"
     dated = zipfile.ZipInfo(OTHER, (2026, 1, 2, 3, 4, 6))
     path.write_bytes(zipped((zipfile.ZipInfo(NAME), b""), (dated, b"")))
-    found = Unpacker(tmp_path, Budget(1 << 20)).unpack(ImportedFile("a", path, "a", 1e9))
+    found = Unpacker(tmp_path, 1 << 20).unpack(ImportedFile("a.zip", path, "a", 1e9))
     assert [item.time_s for item in found if isinstance(item, ImportedFile)] == [1e9, 1767323046.0]
-
-
-def test_every_error_of_the_libraries_is_foreseen() -> None:
-    """The errors for damaged data are caught by name, not as `Exception`."""
-    assert Exception not in archives.DAMAGED
-    assert issubclass(RecursionError, archives.DAMAGED)

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.triage.importing.entry import ImportedFile, RefusedError
-from fuzzfarm.triage.importing.names import alike, cleaned, is_archive, is_input, may_matter, sort
+from fuzzfarm.triage.importing.names import cleaned, is_archive, is_input, may_matter, sort
 
 SHA1, SHA256 = "0123456789" * 4, "0123456789abcdef" * 4
 CRASH = "crash-0123456789ab"
@@ -137,10 +137,3 @@ def test_an_accepted_name_stays_inside_the_folder(name: str) -> None:
     assert not clean.startswith("/")
     assert ".." not in clean.split("/")
     assert Path("/root-of-it", clean).resolve().is_relative_to("/root-of-it")
-
-
-def test_names_that_are_one_file_somewhere_are_alike() -> None:
-    """The names differ in letter case or in Unicode normalization."""
-    assert alike("Crash.JSON") == alike("crash.json")
-    assert alike("\u00e9") == alike("e\u0301")
-    assert alike("a") != alike("b")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import json
 import pathlib
 
 import pytest
@@ -75,13 +74,6 @@ def test_a_report_whose_input_passes_is_kept_with_that_input(
     assert [(crash.target, crash.data) for crash in stored(home)] == [("report", data)]
 
 
-@pytest.mark.parametrize("name", ["go-fuzzRow", "go-verboseTrip", "clang-O0-assert", "tsan-race"])
-def test_a_report_is_found_in_json_records(name: str) -> None:
-    lines = report(name).splitlines(keepends=True)
-    each = "\n".join(json.dumps({"Action": "output", "Output": line}) for line in lines)
-    assert name_of(each) == name_of(json.dumps({"message": report(name)})) == EXPECTED[name]
-
-
 @pytest.mark.parametrize(
     "line",
     [
@@ -107,15 +99,9 @@ def test_an_exception_with_an_unusual_name_is_still_read() -> None:
         assert failure.type == error.partition(":")[0]
 
 
-def test_other_layouts_of_a_traceback_have_its_name() -> None:
+def test_the_traceback_that_atheris_prints_has_its_name() -> None:
     banner, exited = " === Uncaught Python exception: ===\n", "==1== ERROR: libFuzzer: fuzz target"
-    layouts = [
-        f"{banner}{ERROR}{FRAMES}\n{exited} exited\n",
-        f"{banner}{ERROR}{FRAMES}{ERROR}\n{exited} exited\n",
-        "Mar  1 10:00:01 web app[7]: failed#012" + (FRAMES + ERROR).replace("\n", "#012"),
-        FRAMES.replace('"', "").replace(", line ", ":").replace(", in ", " in ") + ERROR,
-    ]
-    assert [name_of(text) for text in layouts] == [name_of(FRAMES + ERROR)] * len(layouts)
+    assert name_of(f"{banner}{ERROR}{FRAMES}{ERROR}\n{exited} exited\n") == name_of(FRAMES + ERROR)
 
 
 def test_memory_errors_and_races_are_private() -> None:

@@ -10,7 +10,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.support import exit_status
 from fuzzfarm.triage.cli import triage
-from fuzzfarm.triage.tracebacks.files import MAX_BYTES
+from fuzzfarm.triage.log_files import MAX_BYTES
 
 BUGS = {
     "plain": """

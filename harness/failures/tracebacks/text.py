@@ -37,24 +37,16 @@ from fuzzfarm.harness.failures.native.traces import last_trace
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.harness.failures.tracebacks.error_line import ERROR, MAX_FOREIGN, error_index
-from fuzzfarm.harness.failures.tracebacks.layouts import as_printed, unescaped
-from fuzzfarm.harness.failures.tracebacks.records import unwrapped
-from fuzzfarm.harness.failures.tracebacks.tools import as_interpreter
-from fuzzfarm.harness.failures.tracebacks.unmarked import narrowed
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Hang, Violation
 
 _BEGINNING: Final = re.compile(
     r"(?P<group>  \+ Exception Group Traceback \()|Traceback \(most recent call last\):"
-    r"|(?<![\w.])[\w.]+ {2,}Traceback \(most recent call last\)$|[╭┌+][─-]+ Traceback \("
-    r"|(?<!\w)E {3,}(?:assert |[\w.]+(?::|$))"
 )
-"""The pattern of the unindented line that starts a failure in Python, IPython, rich or pytest."""
+"""The pattern of the unindented line that starts a traceback."""
 MAX_REPEATS = 20
 """The most frames created for one "[Previous line repeated …]"; enough to detect a recursion."""
 MAX_DEPTH = 10
 """The deepest nesting of exception groups that is parsed. CPython prints no deeper ones."""
-MAX_WRAPS = 3
-"""The most layers of records that are unwrapped, such as a JSON logger's inside Docker's."""
 MAX_SHAPES = 8
 """The most distinct log-line prefixes that are tried, starting with the last in the text."""
 
@@ -97,16 +89,11 @@ def read(text: str) -> Failure | None:
 
 
 def parsed(text: str) -> Failure | None:
-    """Return a failure of Python, C, C++, Rust or Go like `read`, without reading source code."""
-    texts = [text]
-    while len(texts) <= MAX_WRAPS and (inner := unwrapped(texts[-1])) is not None:
-        texts.append(inner)
-    return next(filter(None, map(_of_log, reversed(texts))), None)
+    """Return the last failure of Python, C, C++, Rust or Go, without reading source code.
 
-
-def _of_log(text: str) -> Failure | None:
-    """Return the last failure, parsed from its writer's lines alone or else from all lines."""
-    lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain_lines(text))]
+    It is parsed from its writer's lines alone, or else from all lines.
+    """
+    lines = [line[:MAX_LINE].rstrip() for line in plain_lines(text)]
     death = last_death(lines)
     is_superseded = death and death[1].tool and any(map(_HEADER.search, lines[death[0] :]))
     own = of_last_writer(lines) if death is None or is_superseded else None
@@ -116,8 +103,7 @@ def _of_log(text: str) -> Failure | None:
     return _of_lines(lines)
 
 
-def _of_lines(printed: Sequence[str]) -> Failure | None:
-    lines = as_printed(as_interpreter(printed))
+def _of_lines(lines: Sequence[str]) -> Failure | None:
     found = _last_traceback(lines) or _script(lines)
     death = last_death(lines)
     if found is None or death is None:
@@ -330,7 +316,7 @@ def _failure(error: re.Match[str], frames: Sequence[Frame]) -> Failure:
     if len(frames) > MAX_FRAMES:
         frames = [*frames[: MAX_FRAMES // 2], *frames[-(MAX_FRAMES // 2) :]]
     about = _compared(message) if kind == "oracle" else ""
-    return Failure(kind, type_, message, about, narrowed(frames, f"{type_}: {message}"))
+    return Failure(kind, type_, message, about, tuple(frames))
 
 
 def _with_key(failure: Failure, following: Sequence[str]) -> Failure:
@@ -370,6 +356,4 @@ def of_last_writer(lines: Sequence[str]) -> list[str] | None:
 
 
 def _beginning(line: str) -> re.Match[str] | None:
-    return (
-        _BEGINNING.search(line[: 2 * MAX_PREFIX]) if "Traceback" in line or "E  " in line else None
-    )
+    return _BEGINNING.search(line[: 2 * MAX_PREFIX]) if "Traceback" in line else None

@@ -1,15 +1,35 @@
-"""Detects when a failure parsed from text may get a different fingerprint than the live one."""
+"""Reads the end of a log, and explains when the fingerprint of its failure is uncertain."""
 
 from __future__ import annotations
 
+import os
+import pathlib
 import re
+from typing import Final
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.native.sanitizers import UBSAN
 from fuzzfarm.harness.failures.native.stacks import UNKNOWN
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.failures.tracebacks.unmarked import is_guess
+from fuzzfarm.targets.support.text_encoding import text_of
+
+MAX_BYTES: Final = 8 * 1024 * 1024
+"""The number of bytes that are read from the end of a file, where the last failure is."""
+
+
+def end(file: pathlib.Path) -> str:
+    """Return the last `MAX_BYTES` of a log as text, or the first ones of a pipe.
+
+    Raise OSError if the file cannot be read, or does not begin with text. Later bytes may be
+    invalid, because programs log their inputs.
+    """
+    with file.open("rb") as stream:
+        if {"\0", "\N{REPLACEMENT CHARACTER}"} & set(text_of(stream.peek(), "replace")[:8]):
+            raise OSError(None, "it is not UTF-8 text: unpack it, or save it as UTF-8")
+        if stream.seekable():
+            stream.seek(max(stream.seek(0, os.SEEK_END) - MAX_BYTES, 0))
+        return text_of(stream.read(MAX_BYTES), "replace")
 
 
 def doubt(failure: Failure, text: str) -> str:
@@ -36,7 +56,7 @@ def doubt(failure: Failure, text: str) -> str:
     if re.match(r"raise .* from (?!None)\w+$", source) and not failure.chain:
         return "the error has a cause that is not shown"
     is_unmarked = "^^" not in text and "~^" not in text and calls[-1] is link.frames[-1]
-    if is_unmarked and is_guess(source, f"{link.type}: {link.message}"):
+    if is_unmarked and not source.startswith(("raise", "assert")):
         return "nothing marks which part of the line has failed"
     return ""
 
