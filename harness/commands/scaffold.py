@@ -9,12 +9,11 @@ import pathlib
 import re
 import string
 import sys
-import tomllib
 
 from fuzzfarm.targets.discovery.registry import FARM, Registry
+from fuzzfarm.targets.support import settings_editing
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.project import content_of, find_project
-from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
+from fuzzfarm.targets.support.project import find_project
 
 NAME = re.compile(r"[a-z][a-z0-9_]*")
 TEMPLATES = {
@@ -118,26 +117,12 @@ def register(file: pathlib.Path, module: str) -> str | None:
     A missing `[tool.fuzzfarm]` table is appended. An existing table is never edited; the function
     then returns the line that the user has to add.
     """
-    table = content_of(file).get("tool", {}).get("fuzzfarm") if file.exists() else None
-    data = file.read_bytes() if file.exists() else b""
-    text = text_of(data)
-    named = table.get("targets", []) if table is not None else []
-    if module in named:
-        return None
-    line = f"targets = {json.dumps([*named, module])}"
-    gap = "" if not text else "\n" if text.endswith("\n") else "\n\n"
-    longer = f"{text}{gap}[tool.fuzzfarm]\n{line}\n"
-    if table is not None or not _is_toml(longer):
-        return line
-    encoding = encoding_of(data)
-    end = "\r\n" if "\r\n".encode(encoding) in data else "\n"
-    file.write_bytes(data + longer[len(text) :].replace("\n", end).encode(encoding))
-    return None
-
-
-def _is_toml(text: str) -> bool:
-    try:
-        tomllib.loads(text)
-    except tomllib.TOMLDecodeError:
-        return False
-    return True
+    with settings_editing.editing(file) as draft:
+        table = draft.data.get("tool", {}).get("fuzzfarm")
+        named = table.get("targets", []) if table is not None else []
+        if module in named:
+            return None
+        line = f"targets = {json.dumps([*named, module])}"
+        if table is None and draft.append(f"[tool.fuzzfarm]\n{line}\n"):
+            return None
+    return line

@@ -1,4 +1,4 @@
-"""Dictionaries and settings are read however they were saved, or rejected with file and line."""
+"""Dictionaries and settings are read as UTF-8, or rejected with file and line."""
 
 from __future__ import annotations
 
@@ -7,11 +7,12 @@ import pytest
 from fuzzfarm.harness.commands import scaffold
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.toolkit import dictionaries
 
 WORDS = '# words\r\nword="café" # a drink\r\n'
-ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32")
+ENCODINGS = ("utf-8", "utf-8-sig")
 
 
 @pytest.fixture
@@ -23,6 +24,13 @@ def mine(tmp_path):
 def test_a_dictionary_has_the_same_words(tmp_path, encoding) -> None:
     (tmp_path / "words").write_bytes(WORDS.encode(encoding))
     assert dictionaries.read(tmp_path / "words") == ["café".encode()]
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-32"])
+def test_another_encoding_is_rejected_with_the_file_and_the_fix(tmp_path, encoding) -> None:
+    (tmp_path / "pyproject.toml").write_text("[tool.fuzzfarm]\n", encoding)
+    with pytest.raises(FarmError, match=r"pyproject.toml.*line 1: .*save the file as UTF-8"):
+        find_project(tmp_path)
 
 
 @pytest.mark.integration

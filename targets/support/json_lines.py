@@ -6,8 +6,6 @@ import json
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
-
 COMMENTS: Final = ("#", "//")
 _BLANKS: Final = "\ufeff\u200b\xa0\u3000 \t\f\v\x1a"
 """The characters around a value that editors and web pages leave behind without showing them."""
@@ -19,8 +17,6 @@ def lines_of(data: bytes, kind: str = "readable") -> Iterator[tuple[int, str]]:
     Raise ValueError with the number of a line that cannot be decoded, once that line is reached.
     The error says that the line is not `kind`.
     """
-    if not data.startswith(b'{"') and encoding_of(data) != "utf-8":
-        data = text_of(data).encode()
     # Unlike text, bytes are not split at characters such as U+2028, which JSON strings may have.
     for number, raw in enumerate(data.replace(b"\r\r\n", b"\n").splitlines(), 1):
         line = raw.decode("utf-8", "replace").strip(_BLANKS)

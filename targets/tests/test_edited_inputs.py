@@ -7,6 +7,7 @@ import pytest
 from fuzzfarm.targets.frontends.api import steps
 from fuzzfarm.targets.frontends.cluster import schedules
 from fuzzfarm.targets.frontends.gofuzz import edited_files
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 
 SAVED = {
@@ -18,8 +19,6 @@ SAVED = {
     "indented": lambda it: ("  " + it.replace("\n", "\xa0\n  ")).encode(),
     "mark": lambda it: it.encode("utf-8-sig"),
     "CRLF": lambda it: it.replace("\n", "\r\n").encode(),
-    "UTF-16": lambda it: it.replace("\n", "\r\n").encode("utf-16"),
-    "UTF-16 without a mark": lambda it: it.encode("utf-16-be"),
 }
 GO = 'go test fuzz v1\nstring("\u65e5")\nint(-2)\n'
 
@@ -36,6 +35,17 @@ def test_the_way_a_file_is_saved_does_not_change_its_meaning(saved):
     assert str(schedules.read(saved(schedule))) == schedule
     [go] = edited_files.readings(saved(GO))
     assert go.split() == GO.encode().split()
+
+
+def test_utf_16_is_rejected_and_not_taken_for_raw_bytes():
+    wire, go = '{"send": "a"}\n'.encode("utf-16"), GO.encode("utf-16")
+    assert not seed_files.is_raw(wire)
+    assert not edited_files.is_raw(go)
+    for read, data in ((dialogs.read, wire), (steps.review, wire), (edited_files.read, go)):
+        with pytest.raises(ValueError, match="save the file as UTF-8"):
+            read(data)
+    with pytest.raises(FarmError, match="save the file as UTF-8"):
+        schedules.read("seed 7\n".encode("utf-16"))
 
 
 def test_every_byte_of_a_stored_sequence_keeps_its_meaning():

@@ -78,7 +78,11 @@ class Schedule:
 
 def read(data: bytes) -> Schedule:
     """Return the schedule in a file. Raise FarmError, naming the line, if it is malformed."""
-    return parse(text_of(data, "replace"))
+    try:
+        text = text_of(data)
+    except ValueError as error:
+        raise FarmError(f"the schedule cannot be read: {error}") from None
+    return parse(text)
 
 
 def parse(text: str) -> Schedule:

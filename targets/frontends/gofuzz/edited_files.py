@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.gofuzz.values import HEADER, Value
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support.text_encoding import any_text, text_of
 
 _TEXTS: Final = r"\[\]byte|string"
 _SCALARS: Final = r"bool|byte|rune|u?int(?:8|16|32|64)?|float(?:32|64)|math\.Float(?:32|64)frombits"
@@ -27,7 +27,7 @@ _SAME_TYPE: Final = {
 
 def is_raw(data: bytes) -> bool:
     """Return whether a file is the bytes of one argument, and not meant as a corpus file."""
-    lines = [line for _, line in _lines(text_of(data[: 1 << 16], "replace"))]
+    lines = [line for _, line in _lines(any_text(data[: 1 << 16]))]
     if any(re.match(_ANY_HEADER, line) for line in lines[:4]):
         return False
     # The first line may be what is left of the header.

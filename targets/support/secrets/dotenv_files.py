@@ -1,17 +1,13 @@
-"""Finds and reads the `.env` files from which the code under test may load its settings.
-
-This does not use python-dotenv, because it also runs in workers, which have only the standard
-library, and because the files may be written for a shell, Node or Docker instead.
-"""
+"""Finds and reads the `.env` files from which the code under test may load its settings."""
 
 from __future__ import annotations
 
 import collections
 import contextlib
+import io
 import itertools
 import os
 import pathlib
-import re
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
@@ -19,10 +15,12 @@ from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.foreign_folders import NO_CODE, Foreign, is_foreign
 from fuzzfarm.targets.support.project_folders import ROOT_MARKERS, up_to_root
 from fuzzfarm.targets.support.secrets.secret_detector import is_dotenv
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support.text_encoding import any_text
 
 MOST_BYTES: Final = 1 << 18
 """The number of characters that are used of one value."""
+MOST_PARTS: Final = 64
+"""The number of references and of texts between them that are expanded in one value."""
 MOST_FILES: Final = 64
 MOST_FOLDERS: Final = 100
 """The number of folders that are searched, because every command waits for the search."""
@@ -30,10 +28,6 @@ MOST_ENTRIES: Final = 500
 """The number of entries that are listed in one folder."""
 _NOT_SEARCHED: Final = NO_CODE | Foreign.VENDORED | Foreign.SAMPLES
 _USUAL: Final = (".env", ".env.local")
-_ASSIGNMENT: Final = (
-    r"""(?m)^[ \t]*(?:export[ \t]+)?['"]?([\w.-]+)['"]?[ \t]*(?:=|:[ \t])[ \t]*"""
-    r"""(?:"((?:\\[\s\S]|[^"\\])*)"|'((?:\\'|[^'])*)'|`([^`]*)`|(.*))"""
-)
 
 
 class Survey(NamedTuple):
@@ -86,34 +80,47 @@ def _entries(folder: str) -> list[os.DirEntry[str]]:
     return []
 
 
-def read(file: pathlib.Path) -> list[tuple[str, str]]:
-    """Return the names and values in a file, or none if it is unreadable. Raise LimitError."""
-    with contextlib.suppress(OSError):
-        if file.is_file():  # password managers offer a named pipe, which would block
-            return list(parse(text_of(bounded_files.content(file), "replace")))
-    return []
+def read(file: pathlib.Path, *, is_command: bool) -> list[tuple[str, str]]:
+    """Return the names and values in a file, or none if it is unreadable. Raise LimitError.
 
-
-def parse(text: str) -> Iterator[tuple[str, str]]:
-    r"""Yield each name with its value. Where loaders disagree about a value, yield each reading.
-
-    >>> list(parse('export A="x y" # note\nB=${A}z\n# C=1'))
-    [('A', 'x y'), ('B', 'x yz')]
+    Only a command imports python-dotenv. Next to the code under test it may be missing, be the
+    subject, or satisfy an optional import, so a worker reads the file like any other local one.
     """
+    try:
+        if not file.is_file():  # password managers offer a named pipe, which would block
+            return []
+        text = any_text(bounded_files.content(file))
+    except OSError:
+        return []
+    if is_command:
+        return list(_variables(text))
+    return list(_in_any_format(text))
+
+
+def _variables(text: str) -> Iterator[tuple[str, str]]:
+    """Yield each assignment, as it is written and with `${NAME}` expanded.
+
+    `dotenv_values` would drop overridden values, log warnings, and expand without a limit.
+    """
+    from dotenv.parser import parse_stream
+    from dotenv.variables import parse_variables
+
     known: dict[str, str] = {}
+    for name, value, original, has_error in parse_stream(io.StringIO(text)):
+        if has_error:  # the line may be written for a shell, Node or Docker
+            yield from _in_any_format(original.string)
+        elif name and value:
+            scope = collections.ChainMap(os.environ, known)
+            parts = (atom.resolve(scope) for atom in parse_variables(value))
+            known[name] = "".join(itertools.islice(parts, MOST_PARTS))[:MOST_BYTES]
+            yield name, known[name]
+            yield name, value[:MOST_BYTES]
 
-    def expanded(found: re.Match[str]) -> str:
-        return os.environ.get(found[1]) or known.get(found[1]) or found[2] or found[0]
 
-    for name, double, single, backticks, bare in re.findall(_ASSIGNMENT, text):
-        written = double or single or backticks or re.sub(r"(?:^|\s)#.*", "", bare).strip()
-        value = re.sub(r"\$\{(\w+)(?::?-([^}]*))?\}", expanded, written)[:MOST_BYTES]
-        known[name] = value if bare else re.sub(r"\\([nrt\\\"'$])", _unescaped, value)
-        yield from ((name, reading) for reading in dict.fromkeys((known[name], value)))
+def _in_any_format(text: str) -> Iterator[tuple[str, str]]:
+    from fuzzfarm.targets.support.secrets import file_values
 
-
-def _unescaped(found: re.Match[str]) -> str:
-    return {"n": "\n", "r": "\r", "t": "\t"}.get(found[1], found[1])
+    return ((it.name, it.text) for it in file_values.of("", text.encode()) if it.name)
 
 
 def _is_searched(folder: pathlib.Path) -> bool:

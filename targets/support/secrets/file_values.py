@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.support.secrets import credential_fields, secret_spellings
 from fuzzfarm.targets.support.source import trees
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support.text_encoding import any_text, text_of
 
 MOST_VALUES: Final = 50_000
 MOST_ROWS: Final = 2000
@@ -48,7 +48,9 @@ def of(file_name: str, data: bytes) -> list[Value]:
         values = _in_text(text)
         if "\N{REPLACEMENT CHARACTER}" in text or "\0" in text:
             whole = Value("", data[:MOST_PARSED_BYTES].decode("latin-1"))
-            values = itertools.chain([whole], _in_text(re.sub(r"[^ -~]+", "\n", text)))
+            strings = _in_text(re.sub(r"[^ -~]+", "\n", text))
+            named = (it for it in _in_text(any_text(data[:MOST_PARSED_BYTES])) if it.name)
+            values = itertools.chain([whole], strings, named)
     return list(dict.fromkeys(itertools.islice(values, MOST_VALUES)))
 
 

@@ -277,20 +277,24 @@ def replaced(text: str, found: list[Found]) -> str:
     return MASK.join([*pieces, text[at:]])
 
 
+_is_command = False
+"""Whether this process runs a command, and therefore no code under test."""
+
+
 @functools.cache
 def current() -> Masker:
     """Return the masker for the environment and the project of this process."""
     try:
-        return of_project(pathlib.Path.cwd())
+        return of_project(pathlib.Path.cwd(), is_command=_is_command)
     except FileNotFoundError:  # the command reports a working directory that has been removed
         return of_project(None)
 
 
-def of_project(start: pathlib.Path | None) -> Masker:
+def of_project(start: pathlib.Path | None, *, is_command: bool = False) -> Masker:
     """Return a masker for this process's environment and for the project around a folder."""
     from fuzzfarm.targets.support.secrets.secret_sources import Sources
 
-    sources = Sources(start)
+    sources = Sources(start, is_command=is_command)
     return Masker(sources.secrets, sources)
 
 
@@ -298,6 +302,8 @@ def begin() -> None:
     """Read the secrets again for a new command. Raise FarmError if a source is malformed."""
     from fuzzfarm.targets.support.secrets import credentials
 
+    global _is_command  # noqa: PLW0603 - it describes the whole process
+    _is_command = True
     current.cache_clear()
     credentials.settings()
     current().require_all_sources()  # now, because the command may change its working directory

@@ -36,7 +36,7 @@ class Sources:
     The label of a variable in this process's environment is its name.
     """
 
-    def __init__(self, start: pathlib.Path | None) -> None:
+    def __init__(self, start: pathlib.Path | None, *, is_command: bool) -> None:
         """Read the environment, and the files and the settings of the project around `start`."""
         self.folder = str(start or "")
         self.chosen = credentials.Settings()
@@ -45,6 +45,7 @@ class Sources:
         self.secrets = credentials.find(os.environ, self.chosen)
         self.problem = ""
         """The message about a file that is too large or too deep to be searched."""
+        self._is_command = is_command
         self._read: set[pathlib.Path] = set()
         self._ordinary: set[str] = set()
         if start is None:
@@ -65,7 +66,8 @@ class Sources:
             if file not in self._read:
                 self._read.add(file)
                 try:
-                    self.add_variables(dotenv_files.read(file), f" in {file.name}")
+                    variables = dotenv_files.read(file, is_command=self._is_command)
+                    self.add_variables(variables, f" in {file.name}")
                 except bounded_files.LimitError as error:
                     self.problem = f"{file} cannot be searched for secrets: {error}: shorten it"
 

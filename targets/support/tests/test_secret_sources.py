@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import sys
 
 import pytest
 
@@ -16,7 +17,7 @@ def masker(root: pathlib.Path, files: dict[str, str | bytes], start: str = "") -
     for name, content in ({"pyproject.toml": ""} | files).items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_bytes(content if isinstance(content, bytes) else content.encode())
-    return masking.of_project(root / start)
+    return masking.of_project(root / start, is_command=True)
 
 
 @pytest.mark.parametrize(
@@ -29,6 +30,8 @@ def masker(root: pathlib.Path, files: dict[str, str | bytes], start: str = "") -
         f"\ufeffAPI_TOKEN={SECRET}\r\n",
         f"API_TOKEN={SECRET}\r\n".encode("utf-16"),
         f"NOTE=caf\xe9\napi_token={SECRET}".encode("latin-1"),
+        f"export API_TOKEN={SECRET}".encode("utf-16-be"),
+        f"API_TOKEN: {SECRET}",
         f"API_TOKEN=first-value-1\nAPI_TOKEN={SECRET}",
         f"DATABASE_URL=postgres://app:{SECRET}@db/app",
         f"PART={SECRET}\nAPI_TOKEN=${{PART}}",
@@ -38,6 +41,20 @@ def masker(root: pathlib.Path, files: dict[str, str | bytes], start: str = "") -
 )
 def test_a_dotenv_file_is_read_as_people_write_it(tmp_path, content):
     assert masker(tmp_path, {".env": content}).text(f"got {SECRET}.") == "got ***."
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_worker_reads_a_dotenv_file_without_python_dotenv(tmp_path, monkeypatch, encoding):
+    monkeypatch.setitem(sys.modules, "dotenv.parser", None)
+    (tmp_path / ".env").write_text(f"A=1\nexport API_TOKEN='{SECRET}' # old\n", encoding)
+    assert masking.of_project(tmp_path).text(f"got {SECRET}.") == "got ***."
+
+
+def test_references_that_double_a_value_are_bounded_and_set_no_variable(tmp_path):
+    (tmp_path / ".env").write_text("GROWS=ab\n" + "GROWS=${GROWS}${GROWS}\n" * 60)
+    variables = dotenv_files.read(tmp_path / ".env", is_command=True)
+    assert max(len(value) for _, value in variables) == dotenv_files.MOST_BYTES
+    assert "GROWS" not in os.environ
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.support import json_lines
-from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.support.text_encoding import any_text, text_of
 from fuzzfarm.targets.toolkit.wire import dialogs
 
 _QUOTE: Final = "[\"'\u2018\u2019\u201c\u201d]*"
@@ -22,6 +22,8 @@ _FRAMED: Final = r"[^\n]* (?:HTTP|RTSP|SIP)/\d|[^\n]*[\0-\x08]"
 def is_raw(data: bytes) -> bool:
     """Return whether a seed is the bytes of one message, and not meant as a message sequence."""
     if not data or data.startswith((b'{"send"', b'{"receive"', b'{"close"')):
+        return False
+    if re.match(_MESSAGE, any_text(data)):  # in any encoding, which reading then rejects
         return False
     text = text_of(data, "replace")
     if found := re.search(_MESSAGE, text):

@@ -103,7 +103,7 @@ def listed(root: pathlib.Path, watched: list[pathlib.Path]) -> list[pathlib.Path
 def text_in(file: pathlib.Path) -> str:
     """Return the text of a file, or "" if it cannot be read."""
     try:
-        return text_of(bounded_files.content(file, bounded_files.DATA_BYTES), "replace", "utf-8")
+        return text_of(bounded_files.content(file, bounded_files.DATA_BYTES), "replace")
     except (OSError, ValueError):
         return ""
 

@@ -7,12 +7,11 @@ import json
 import os
 import pathlib
 import re
-import tomllib
 from collections.abc import Sequence
 
 from fuzzfarm.targets.discovery.project_functions import TABLE, Entry, entries_in
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.toml_editing import files
+from fuzzfarm.targets.support.settings_editing import Draft, editing
 
 
 def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
@@ -21,11 +20,11 @@ def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
     A function whose table the user has commented out is not added again. Raise FarmError if the
     file cannot be read or extended.
     """
-    with files.editing(file) as draft:
+    with editing(file) as draft:
         return _append(draft, file, entries)
 
 
-def _append(draft: files.Draft, file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
+def _append(draft: Draft, file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
     text = draft.text
     settings = draft.data.get("tool", {}).get("fuzzfarm", {})
     known = {entry.name.partition("@")[0] for entry in entries_in(file, settings)}
@@ -34,16 +33,12 @@ def _append(draft: files.Draft, file: pathlib.Path, entries: Sequence[Entry]) ->
     if not new:
         return []
     tables = "\n".join("\n".join([f"[[{TABLE}]]", *_pairs(entry), ""]) for entry in new)
-    addition = ("" if not text else "\n" if text.endswith("\n") else "\n\n") + tables
-    try:
-        tomllib.loads(text + addition)
-    except tomllib.TOMLDecodeError:
+    if not draft.append(tables):
         inline = ", ".join(f"{{{', '.join(_pairs(entry))}}}" for entry in new)
         raise FarmError(
             f"{file} has its settings in an inline list or table, which [[{TABLE}]] cannot extend: "
             f"add these to `functions` yourself: {inline}"
-        ) from None
-    draft.text += addition
+        )
     return [entry.name for entry in new]
 
 

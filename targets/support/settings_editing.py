@@ -1,26 +1,25 @@
-"""Rewrites a TOML file atomically, and keeps its encoding, line endings, mode and links."""
+"""Rewrites a TOML file atomically, and keeps its byte-order mark, line endings, mode and links."""
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import dataclasses
-import difflib
 import fcntl
 import os
 import pathlib
-import re
 import secrets
 import time
+import tomllib
 from collections.abc import Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
+from fuzzfarm.targets.support.text_encoding import text_of
 
 LOCK_TIMEOUT_S: Final = 10.0
 _POLL_S: Final = 0.005
-_BOM: Final = "\ufeff"
 
 
 @dataclasses.dataclass(slots=True)
@@ -31,6 +30,18 @@ class Draft:
     """The text with line feeds and without a byte-order mark. Assign to it to change the file."""
     data: dict[str, Any]
     """The parsed content before the edit."""
+
+    def append(self, tables: str) -> bool:
+        """Add tables at the end. Return False, and change nothing, if the result is invalid."""
+        text = self.text
+        if text:
+            text = text.removesuffix("\n") + "\n\n"
+        try:
+            tomllib.loads(text + tables)
+        except tomllib.TOMLDecodeError:  # no header can extend an inline table
+            return False
+        self.text = text + tables
+        return True
 
 
 @contextlib.contextmanager
@@ -91,19 +102,10 @@ def _try_lock(descriptor: int) -> bool:
 
 
 def _encoded_like(content: bytes, text: str) -> bytes:
-    """Encode a new text like a file's content. Each unchanged line keeps its own ending."""
-    encoding = encoding_of(content)
-    old = content.decode(encoding)
-    old_lines = re.findall(r"([^\r\n]*)(\r{0,2}\n|\r)", old.removeprefix(_BOM))
-    *lines, rest = text.split("\n")
-    endings = [old_lines[0][1] if old_lines else "\n"] * len(lines)
-    matcher = difflib.SequenceMatcher(None, [line for line, _ in old_lines], lines)
-    for old_start, start, size in matcher.get_matching_blocks():
-        for offset in range(size):
-            endings[start + offset] = old_lines[old_start + offset][1]
-    mark = _BOM if old.startswith(_BOM) else ""
-    body = "".join(line + ending for line, ending in zip(lines, endings, strict=True))
-    return (mark + body + rest).encode(encoding)
+    """Encode a new text with the byte-order mark and the line ending of a file's content."""
+    if content.partition(b"\n")[0].endswith(b"\r"):
+        text = text.replace("\n", "\r\n")
+    return text.encode("utf-8-sig" if content.startswith(codecs.BOM_UTF8) else "utf-8")
 
 
 def _replace(file: pathlib.Path, content: bytes) -> None:

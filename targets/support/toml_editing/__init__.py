@@ -1,1 +1,0 @@
-"""Edits the user's TOML files, and leaves every other byte of them as it is."""
