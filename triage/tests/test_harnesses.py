@@ -146,6 +146,17 @@ def test_an_exported_test_fails_until_the_fix(farm: Farm, harness: str) -> None:
 
 
 @pytest.mark.integration
+def test_an_exported_test_limits_the_memory(farm: Farm) -> None:
+    code = "def read(text):\n    return [bytearray(1 << 20) for _ in range(4000)]\n"
+    options = "[libfuzzer]\nrss_limit_mb = 100\n"
+    write(farm.project, {"lamp.py": code, "fuzz/fuzz_lamp.options": options})
+    test = exported_test(farm, imported(farm))
+    assert "MemoryError" in test()
+    write(farm.project, {"lamp.py": GOOD})
+    assert test() == ""
+
+
+@pytest.mark.integration
 def test_commands_take_a_path_in_any_folder_of_the_project(
     farm: Farm, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -80,7 +80,7 @@ FORMS: dict[str, Callable[[Path, Path], Path]] = {
     "folder": lambda folder, _: folder,
     "home": lambda folder, _: folder / ".fuzz",
     "zip": zipped,
-    "tar": tarred,
+    "tar": lambda folder, path: tarred(folder, path.with_suffix(".tar.gz")),
     "tar in a zip": nested,
     "folder of zips": downloaded,
 }

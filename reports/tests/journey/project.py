@@ -137,7 +137,7 @@ class Project:
         if command == "fuzz list --verbose":
             return  # it describes each kind of target with an example from an imaginary project
         if command.startswith("triage export") and "pytest" in command:
-            outputs = outputs[1:]  # the copied code of a check may contain messages
+            outputs = outputs[1:]  # the test's source is no advice
         for advice in map(advice_in, outputs):
             for suggested in advice.commands:
                 self._try(suggested, variables)
