@@ -97,7 +97,7 @@ def outside_python(selected: Selected) -> str:
         return "the nodes of a cluster are separate programs; use their language's coverage tool"
     if selected.program is not None:
         return "the code under test is a separate program; use its language's coverage tool"
-    if subject.instrument or subject.measured or subject.argument == OBJECT:
+    if subject.instrument or subject.argument == OBJECT:
         return ""
     entry = server_subjects.entry_of(subject)
     if entry and python_probe.is_python(entry):

@@ -231,17 +231,6 @@ def _run_batch(
         return None, int(position) if position else None
 
 
-def combine(
-    folders: Sequence[pathlib.Path], html: pathlib.Path | None
-) -> tuple[CoverageCounts, ...]:
-    """Combine the coverage data in `folders`, and return one entry per file and then the total.
-
-    If `html` is given, also write an HTML report to that folder.
-    """
-    combined = report(folders, html, None)
-    return (*combined.files, combined.total)
-
-
 def report(
     folders: Sequence[pathlib.Path], html: pathlib.Path | None, lcov: pathlib.Path | None
 ) -> CoverageReport:

@@ -12,7 +12,6 @@ from typing import Final
 
 from fuzzfarm import _EXPORTS
 from fuzzfarm.targets.discovery.registry import FARM
-from fuzzfarm.targets.support.moved import current_name
 
 _MODULE: Final = re.compile(r"([^\W\d]\w*(?:\.[^\W\d]\w*)*)(?::[\w.]*)?")
 """A module name with an optional `:object` suffix, as used by entry points and targets."""
@@ -160,12 +159,12 @@ def _joined(source: str, name: str) -> str:
 
 
 def defining_module(name: str) -> str:
-    """Return the module that defines a public or old name of fuzzfarm, or else `name` itself.
+    """Return the module that defines a public name of fuzzfarm, or else `name` itself.
 
-    >>> defining_module("fuzzfarm.Violation"), defining_module("targets.oracles")
-    ('fuzzfarm.targets.toolkit.oracles', 'fuzzfarm.targets.toolkit.oracles')
+    >>> defining_module("fuzzfarm.Violation")
+    'fuzzfarm.targets.toolkit.oracles'
     """
     top, _, rest = name.partition(".")
     if top == FARM and rest in _EXPORTS:
         return _EXPORTS[rest]
-    return current_name(f"{FARM}.{name}" if top == "targets" else name)
+    return name

@@ -101,7 +101,6 @@ def test_the_code_under_test_inherits_the_factor_and_the_crash_id_stays(tmp_path
 def test_the_tests_raise_the_factor_before_any_deadline_is_scaled():
     code = f"""
 import os, sys
-import fuzzfarm.targets.discovery.pytest_plugin
 from fuzzfarm.harness.tests import tiers, lean
 print(os.environ["{deadlines.VARIABLE}"], "{deadlines.__name__}" in sys.modules)
 """

@@ -21,7 +21,7 @@ from fuzzfarm.harness.workers.protocol.channel import Channel, send_environment
 from fuzzfarm.harness.workers.protocol.messages import Limits
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject, target_of
-from fuzzfarm.targets.support import farm_packages, old_names, user_cache
+from fuzzfarm.targets.support import farm_packages, user_cache
 from fuzzfarm.targets.support.errors import BrokenCheckError, FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, claims, contracts, faults, resource
@@ -159,7 +159,6 @@ def load_job(
     not installed.
     """
     confinement.require_isolation()
-    old_names.serve()
     forks.install()
     resource.deterministic = spec.deterministic
     limits.configure(spec.memory_limit)

@@ -30,7 +30,7 @@ LIVE: Final = (
     events.Progress,
 )
 """The events that do not depend on any single input, and so may be shown during the run."""
-_CLUSTER_OPTION: Final = re.compile(r"(--(?:distribute|cluster)[ =])('[^']*'|[^\s']+)")
+_CLUSTER_OPTION: Final = re.compile(r"(--distribute[ =])('[^']*'|[^\s']+)")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

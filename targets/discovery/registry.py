@@ -19,7 +19,6 @@ import types
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import SETTINGS, find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
@@ -215,7 +214,6 @@ def name_of(module: str) -> str:
 
 def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
     """Append `sys_path` to `sys.path`, and return the target in `module`, or raise FarmError."""
-    old_names.serve()
     _append(sys_path)
     package = import_module(module, f"target {module}")
     target = target_in(package)

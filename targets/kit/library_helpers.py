@@ -1,22 +1,10 @@
-"""Gives a script the functions that stand in for the peer of a shipped library."""
+"""Copies a helper function of a check into the script of a finding."""
 
 from __future__ import annotations
 
 import ast
 import inspect
 from collections.abc import Callable
-
-from fuzzfarm.targets.toolkit.scripts import Setting
-
-
-def with_helpers(setting: Setting, *helpers: Callable[..., object]) -> Setting:
-    """Return a setting whose session imports some functions of a module, and whose test has them.
-
-    The session thus begins with the failing call, and the test runs without fuzzfarm.
-    """
-    names = ", ".join(helper.__name__ for helper in helpers)
-    imports = [f"from {helpers[0].__module__} import {names}", "from unittest import mock"]
-    return setting.extended(imports, (), map(definition_of, helpers))
 
 
 def definition_of(helper: Callable[..., object]) -> str:

@@ -1,10 +1,9 @@
 """The former names of modules that have moved.
 
-Users' targets, exported tests and stored values import modules by those names, and crash IDs
-contain a module's original name. When you move a module, put its new name at the start of its row
-and append the name that it had. Never give a former name to another module.
-
-Every process imports this module, so it imports nothing.
+Stored values and frames name modules in that way, and crash IDs contain a module's original name.
+When you move a module, put its new name at the start of its row and append the name that it had.
+Never give a former name to another module. The row of a deleted module stays, because stored
+crashes have its frames.
 """
 
 from __future__ import annotations
@@ -15,10 +14,8 @@ _PREFIX = "fuzzfarm.targets."
 # - A `*` stands for each of the words after `for`.
 # - The row of a package covers those of its modules that have no row.
 # - A long row is written as several that begin with the same name.
-# - A module that has left a moved package also lists CURRENT_PACKAGE.OLD_MODULE, because Python
-#   asks for that name to run `from OLD_PACKAGE import OLD_MODULE`.
 _MOVES = """
-discovery.*                 * for contract patterns pytest_plugin registry requirements selection
+discovery.*                 * for contract patterns registry requirements selection
 discovery.attached_servers  attached
 discovery.project_targets   offers
 
@@ -209,7 +206,7 @@ sql.subjects.sql_metadata_inputs      sql.metadata_inputs  sql.subjects.metadata
 sql.subjects.sqlglot_jsonpath_inputs  sql.jsonpaths  sql.subjects.jsonpaths
 sql.subjects.sqlite_queries           sql.rows  sql.subjects.rows
 
-support.*                         * for connects descriptors errors escaping old_names project
+support.*                         * for connects descriptors errors escaping project
 support.*                         * for removal unpatched uv_program
 support.output_streams            streams
 support.platform.procfs           toolkit.processes.activity  support.processes.activity
@@ -285,7 +282,7 @@ _SPLIT_OFF = {
 }
 """For code that was split off a module, the original name of that module.
 
-Only crash IDs use this table, in preference to `_MOVES`. The name still imports what has stayed.
+Only crash IDs use this table, in preference to `_MOVES`.
 """
 
 

@@ -78,8 +78,8 @@ def of_faults(target, code, needs, executions=800):
     from fuzzfarm.targets.toolkit.references import load
 
     bugs = []
-    for name, fault in load(f"fuzzfarm.targets.{target}:TARGET").faults.items():
-        if fault.outside or needs.get(name) is SEPARATE:
+    for name in load(f"fuzzfarm.targets.{target}:TARGET").faults:
+        if needs.get(name) is SEPARATE:
             continue
         with faults.planted(name):
             if name in needs:

@@ -72,8 +72,6 @@ class Fault:
     summary: str
     checks: tuple[str, ...] | None = None
     """The names of the checks that must find the bug. None means that any check may find it."""
-    outside: str = ""
-    """The reason why the same bug in a user's code would not be found, if there is one."""
 
 
 def faults_of(**checks: Mapping[str, str]) -> dict[str, Fault]:
@@ -168,8 +166,6 @@ class Subject:
     """
     described: Described | None = None
     """The facts that `describe` has found about the user's code."""
-    measured: tuple[str, ...] = ()
-    """The modules that `fuzz coverage` measures if `instrument` is empty."""
     is_application: bool = False
     """Whether the subject is the user's web application, which is called in process."""
     of_target: str = ""

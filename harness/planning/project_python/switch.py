@@ -15,7 +15,6 @@ import pathlib
 import signal
 import sys
 import urllib.parse
-from collections.abc import Mapping
 
 from fuzzfarm.harness.planning.project_python import conflicts, finding
 from fuzzfarm.harness.planning.project_python.interpreter import Interpreter, probe
@@ -76,15 +75,6 @@ def variables_for(python: Interpreter) -> dict[str, str]:
     path = os.environ.get("PATH", os.defpath)
     variables["PATH"] = _joined(scripts[0] if is_virtual else None, path, scripts[1])
     return variables | ({"VIRTUAL_ENV": python.prefix} if is_virtual else {})
-
-
-def without_farm(variables: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables for another installation, which must not import this one instead."""
-    kept = {name: value for name, value in variables.items() if name != farm_packages.VARIABLE}
-    folders = kept.pop("PYTHONPATH", "").split(os.pathsep)
-    if path := _joined(*(one for one in folders if not pathlib.Path(one, "fuzzfarm").exists())):
-        kept["PYTHONPATH"] = path
-    return kept
 
 
 def _joined(*paths: object) -> str:

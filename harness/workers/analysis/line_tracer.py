@@ -60,7 +60,7 @@ def main(arguments: list[str]) -> int:
         data_file=arguments[1],
         branch=True,
         concurrency=concurrency,
-        source_pkgs=list(subject.instrument or subject.measured),
+        source_pkgs=list(subject.instrument),
         config_file=False,
         messages=False,
     )

@@ -17,7 +17,6 @@ from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pytest import listing
-from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError
 
 MEMORY_MIB: Final = 16 << 10
@@ -34,7 +33,6 @@ def main(arguments: list[str]) -> int:
     confinement.begin_loading(spec)
     limits.configure(spec.memory_limit)
     limits.limit_unwatched_memory(MEMORY_MIB)
-    old_names.serve()
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     os.chdir(arguments[1])
     result: dict[str, object] | FarmError

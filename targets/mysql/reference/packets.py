@@ -167,15 +167,3 @@ def parse_stmt_id(payload: bytes) -> int | None:
         return payload[1] | payload[2] << 8 | payload[3] << 16 | payload[4] << 24
     number: int = _FOUR_BYTES.unpack_from(payload, 1)[0]
     return number
-
-
-def error_text(payload: bytes) -> str:
-    """Return the message of a protocol 4.1 ERR packet, which follows the code, `#` and the SQL
-    state.
-
-    >>> error_text(b"\\xff\\x10\\x04#42000No")
-    'No'
-    """
-    if len(payload) < 9:
-        return "(empty error)"
-    return payload[9:].decode("utf-8", "replace")

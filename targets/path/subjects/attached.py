@@ -36,7 +36,7 @@ def attach(address: str) -> FileServer:
         return server_at(rest)
     if str(pathlib.Path.cwd()) not in sys.path:
         sys.path.append(str(pathlib.Path.cwd()))
-    try:  # `references.load` needs fuzzfarm's installation, which an exported test lacks
+    try:
         app = pkgutil.resolve_name(rest)
     except (Exception, SystemExit) as error:
         kind = MissingError if _lacks_package(error, rest) else FarmError

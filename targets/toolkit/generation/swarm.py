@@ -13,8 +13,3 @@ def subset(draw: Draw, count: int) -> set[int]:
     """Return some of the numbers below `count`, which must be positive."""
     picks = draw.choice((1, 1, 2, 2, 2, 3, 4, count, 3 * count))
     return {draw.integer(0, count - 1) for _ in range(picks)}
-
-
-def flags(draw: Draw, count: int) -> bytes:
-    """Return `subset` as a bit mask with its lowest byte first."""
-    return sum(1 << bit for bit in subset(draw, count)).to_bytes((count + 7) // 8, "little")

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import BinaryIO, Final
 from unittest import mock
 
-from fuzzfarm.targets.support import install_advice, old_names
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.wire.deliveries import delivered, one_by_one
@@ -77,7 +77,6 @@ def main(arguments: Sequence[str]) -> int:
     A FarmError is reported as a JSON line on stdout.
     """
     reference, seed, most_bytes = arguments
-    old_names.serve()
     with os.fdopen(os.dup(1), "wb", buffering=1 << 16) as out:
         os.dup2(2, 1)  # keep the output of the user's code out of the message stream
         try:

@@ -1,4 +1,4 @@
-"""In-memory sockets, transports and event loops whose other end is a peer in the same thread.
+"""In-memory sockets and event loops whose other end is a peer in the same thread.
 
 The peer is asked for its next bytes only when the code under test waits for them. An exchange
 therefore needs no system call, thread or timeout, and is deterministic.
@@ -8,23 +8,17 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import collections
-import contextlib
 import io
 import selectors
 import socket
 import weakref
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable
 from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 PATIENCE: Final = 200
 """The number of reads and writes on a closed connection after which the caller counts as stuck."""
-MAX_TURNS: Final = 400
-"""The number of loop iterations that one reply may take. Serving a file takes about ten."""
-IDLE_TURNS: Final = 6
-"""The number of consecutive idle loop iterations after which nothing more is expected."""
 
 
 class Peer(Protocol):
@@ -38,32 +32,6 @@ class Peer(Protocol):
 
         Raise TimeoutError to simulate a peer that stays silent until the client times out.
         """
-
-
-class Script:
-    """A peer that sends `chunks` one by one, and records everything it receives in `heard`."""
-
-    def __init__(self, chunks: Iterable[bytes] = (), *, ends: bool = True) -> None:
-        self.chunks = collections.deque(chunk for chunk in chunks if chunk)
-        self.heard = bytearray()
-        self.ends = ends
-        """Whether the peer closes the connection after the last chunk, or keeps the reader
-        waiting."""
-
-    def received(self, data: bytes) -> None:
-        """Append `data` to `heard`."""
-        self.heard += data
-
-    def wanted(self) -> bytes:
-        """Return the next chunk.
-
-        After the last chunk, return `b""` if the peer closes, and otherwise raise TimeoutError.
-        """
-        if self.chunks:
-            return self.chunks.popleft()
-        if self.ends:
-            return b""
-        raise TimeoutError("timed out")
 
 
 class Wire:
@@ -177,115 +145,6 @@ class _Raw(io.RawIOBase):
         return self._end.recv_into(buffer)
 
 
-class Writer:
-    """An in-memory stand-in for `asyncio.StreamWriter`, with the methods that clients use.
-
-    If `reader` is given, the peer's immediate reply to each write is fed to it.
-    """
-
-    def __init__(self, peer: Peer, reader: asyncio.StreamReader | None = None) -> None:
-        self._peer = peer
-        self._reader = reader
-        self._closed = False
-        self.transport = self
-
-    def write(self, data: bytes) -> None:
-        """Send `data` to the peer, and feed any reply to the reader."""
-        self._peer.received(bytes(data))
-        if self._reader is not None:
-            with contextlib.suppress(TimeoutError):
-                self._reader.feed_data(self._peer.wanted())
-
-    def writelines(self, parts: Iterable[bytes]) -> None:
-        """Send the concatenated parts to the peer in one write."""
-        self.write(b"".join(map(bytes, parts)))
-
-    async def drain(self) -> None:
-        """Do nothing, because writes are not buffered."""
-
-    def get_extra_info(self, _name: str, default: object = None) -> object:
-        """Return `default`, because there is no socket."""
-        return default
-
-    def close(self) -> None:
-        """Mark the writer as closed."""
-        self._closed = True
-
-    abort = close
-
-    def is_closing(self) -> bool:
-        """Return whether the writer was closed."""
-        return self._closed
-
-    async def wait_closed(self) -> None:
-        """Return at once, because there is nothing to release."""
-
-
-class Pipe(asyncio.Transport):
-    """A transport without a socket. The peer immediately receives whatever the protocol writes."""
-
-    def __init__(self, peer: Peer, protocol: Any = None) -> None:
-        super().__init__({"peername": ("127.0.0.1", 50000), "sockname": ("127.0.0.1", 80)})
-        self.wire = Wire(peer)
-        self.closed = False
-        self._protocol = protocol
-
-    def write(self, data: Any) -> None:
-        """Send `data` to the peer. After the connection is closed, discard it, as a socket does."""
-        if not self.closed and not self.wire.closed:
-            self.wire.send(data)
-
-    def writelines(self, list_of_data: Iterable[Any]) -> None:
-        """Write each item to the peer separately."""
-        for data in list_of_data:
-            self.write(data)
-
-    def close(self) -> None:
-        """Close the transport."""
-        self.closed = True
-
-    def abort(self) -> None:
-        """Close the transport."""
-        self.close()
-
-    def write_eof(self) -> None:
-        """Close the transport."""
-        self.close()
-
-    def can_write_eof(self) -> bool:
-        """Return True, as a TCP transport does."""
-        return True
-
-    def is_closing(self) -> bool:
-        """Return whether the transport was closed, by either side."""
-        return self.closed
-
-    def set_protocol(self, protocol: Any) -> None:
-        """Deliver all further data to `protocol`."""
-        self._protocol = protocol
-
-    def get_protocol(self) -> Any:
-        """Return the protocol that receives the data."""
-        return self._protocol
-
-    def pause_reading(self) -> None:
-        """Do nothing, because the peer sends only when all tasks are waiting."""
-
-    def resume_reading(self) -> None:
-        """Do nothing, because reading is never paused."""
-
-    def is_reading(self) -> bool:
-        """Return True, because reading is never paused."""
-        return True
-
-    def get_write_buffer_size(self) -> int:
-        """Return 0, because writes are not buffered."""
-        return 0
-
-    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Ignore the limits, because writes are not buffered."""
-
-
 class Loop(asyncio.SelectorEventLoop):
     """An event loop that runs executor calls inline and records exceptions that nobody awaits."""
 
@@ -314,34 +173,6 @@ class Loop(asyncio.SelectorEventLoop):
         except Exception as error:
             future.set_exception(error)
         return future
-
-    def turn_until(self, done: Callable[[], bool]) -> bool:
-        """Run the loop until `done()` is true. Return False if it goes idle or takes too long."""
-        # asyncio has no public name for the ready queue.
-        ready: Any = self._ready  # type: ignore[attr-defined]
-        idle = 0
-        for _ in range(MAX_TURNS):
-            if done():
-                return True
-            idle = 0 if ready else idle + 1
-            if idle > IDLE_TURNS:
-                break
-            self.call_soon(self.stop)
-            self.run_forever()
-        return done()
-
-    def complete(self, work: Coroutine[Any, Any, Any]) -> bool:
-        """Run a coroutine to completion, and propagate its exception.
-
-        Return True if it completed. If it would wait forever, cancel it and return False.
-        """
-        task = self.create_task(work)
-        if self.turn_until(task.done):
-            task.result()
-            return True
-        task.cancel()
-        self.turn_until(task.done)
-        return False
 
     def take_trouble(self) -> BaseException | None:
         """Return and clear the last exception that nobody awaited. Return None if there is none."""

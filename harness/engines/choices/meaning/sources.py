@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.meaning.digests import SCALARS, STANDARD, Digester, package_of
 from fuzzfarm.harness.failures.meaning import Value, successors
+from fuzzfarm.targets.support.moved import current_name
 
 LONGEST: Final = 100_000
 """The maximum number of characters of an expression."""
@@ -75,10 +76,10 @@ def rebuilt(value: Value, variables: Mapping[str, object]) -> Any:
     names = dict(variables)
     try:
         for module in value.modules:
-            importlib.import_module(module)
+            importlib.import_module(current_name(module))
             package = module.partition(".")[0]
             names[package] = sys.modules[package]
-        result = _evaluated(value.source, names)
+        result = _evaluated(value, names)
     except Exception as error:  # a class may be gone, or may reject its former arguments
         raise LookupError(value.name) from error
     if value.is_guess and Digester().of(result) != value.state:
@@ -86,9 +87,22 @@ def rebuilt(value: Value, variables: Mapping[str, object]) -> Any:
     return result
 
 
-def _evaluated(source: str, names: dict[str, object]) -> Any:
-    """Evaluate an expression whose calls may have keywords that were renamed since."""
-    tree = ast.parse(source, mode="eval")
+class _MovedModules(ast.NodeTransformer):
+    """Gives the modules in a stored expression their current names."""
+
+    def __init__(self, modules: Iterable[str]) -> None:
+        self._modules = frozenset(modules)
+
+    def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
+        name = ast.unparse(node)
+        if name in self._modules:
+            return ast.parse(current_name(name), mode="eval").body
+        return self.generic_visit(node)
+
+
+def _evaluated(value: Value, names: dict[str, object]) -> Any:
+    """Evaluate an expression whose modules may have moved, or whose keywords were renamed."""
+    tree = _MovedModules(value.modules).visit(ast.parse(value.source, mode="eval"))
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and node.keywords and not node.args:
             _rename_keywords(node, eval(ast.unparse(node.func), names))

@@ -24,7 +24,6 @@ CAPABILITIES: Final = (
     MULTI_RESULTS,
     PLUGIN_AUTH,
 )
-MORE_RESULTS: Final = 8
 NO_BACKSLASH_ESCAPES: Final = 0x200
 SALT: Final = b"abcdefgh", b"ijklmnopqrst"
 QUIT: Final = 1

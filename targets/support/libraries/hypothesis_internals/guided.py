@@ -111,11 +111,6 @@ def prints_arguments(state: Any) -> bool:
     return bool(state.print_given_args)
 
 
-def drawing_context(data: ConjectureData, test: Callable[..., object]) -> Any:
-    """Return the context in which strategies can draw from a test case outside `@given`."""
-    return control.BuildContext(data, wrapped_test=test)
-
-
 def database_of(state: Any) -> tuple[Any, bytes]:
     """Return the example database of a call, which may be None, and the call's key in it."""
     key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
