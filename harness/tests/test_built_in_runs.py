@@ -12,7 +12,7 @@ EXECUTIONS = {
     "wasm:load": 300,
     "kv:machine": 5,
     "gossip:machine": 3,
-    "scheduler:jobs": 5,
+    "scheduler:due": 5,
 }
 PARSER = """
 class ProtocolError(Exception):

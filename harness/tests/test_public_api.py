@@ -93,10 +93,9 @@ def test_only_what_is_used_is_imported() -> None:
     [
         "from fuzzfarm import Violation",
         "import fuzzfarm; fuzzfarm.Violation",
-        "from fuzzfarm.targets import oracles",
-        "from fuzzfarm.targets.oracles import Violation",
-        "from targets.oracles import Violation",
-        "CHECK = 'fuzzfarm.targets.oracles:Violation'",
+        "from fuzzfarm.targets.toolkit import oracles",
+        "from fuzzfarm.targets.toolkit.oracles import Violation",
+        "CHECK = 'fuzzfarm.targets.toolkit.oracles:Violation'",
     ],
 )
 def test_the_gate_follows_a_name_to_its_module_only(tmp_path: pathlib.Path, source: str) -> None:

@@ -21,7 +21,9 @@ def crash_on(farm, selection):
     return crash
 
 
-@pytest.mark.parametrize("selection", [*GONE, "formats", "resp@fakeredis==2.30.0"])
+@pytest.mark.parametrize(
+    "selection", [*GONE, "formats", "resp@fakeredis==2.30.0", "wasm:limits@reference"]
+)
 def test_a_selection_of_something_retired_names_its_last_version(selection):
     with pytest.raises(FarmError, match=f"is retired: {LAST}"):
         select([selection], discover())
@@ -33,7 +35,8 @@ def test_nothing_that_exists_is_listed_as_retired(target):
     parts = retired.PARTS[target]
     assert today.checks.keys().isdisjoint(parts.checks.split())
     assert today.subjects.keys().isdisjoint(parts.subjects.split())
-    assert all(today.subjects[name].shipped for name in parts.adapted.split())
+    for name in parts.adapted.split():
+        assert all(item.subject.shipped for item in select([f"{target}@{name}"], discover()))
 
 
 @pytest.mark.integration

@@ -12,7 +12,7 @@ from fuzzfarm.reports.command import fuzz
 
 pytestmark = pytest.mark.integration
 
-RUN = ("run", "resp:parse@reference+echo", "--jobs", "1", "--seed", "1")
+RUN = ("run", "resp:parse@reference+strict-text", "--jobs", "1", "--seed", "1")
 BRIEF = (*RUN, "--executions", "20")
 
 

@@ -232,7 +232,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     (folder / "targets" / "lemon" / "__init__.py").write_text(LEMON, encoding="utf-8")
     file = folder / "pyproject.toml"
     text = file.read_text(encoding="utf-8")
-    chosen = 'select = ["l*", "path:policy", "release:*"]\nminutes = 0.2'
+    chosen = 'select = ["l*", "path:total", "release:*"]\nminutes = 0.2'
     text = re.sub(r"(?s)(\[tool.fuzzfarm.nightly\]\n).*?\n\n", rf"\1{chosen}\n\n", text)
     text = re.sub(
         r"(?s)(\[tool.fuzzfarm.release\]\n)commands.*?\n\]", r'\1commands = ["false"]', text
@@ -249,7 +249,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     workflow = (folder / ".github" / "workflows" / "nightly.yml").read_text(encoding="utf-8")
     with serving(repo="me/farm", apps=frozenset({"farm-bot"})) as server:
         hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
-        hub.lost = ("path-policy",)
+        hub.lost = ("path-total",)
         done = hub.play(folder, workflow)
         titles = sorted(issue["title"] for issue in server.issues.values())
     assert {name for name, machine in done.items() if machine.failed} == {
@@ -265,8 +265,8 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     rows = {row.split(" | ")[0].strip("| "): row for row in done["merge"].summary.splitlines()}
     for name in ("lemon", "lemon-stress", "release-build", "release-windows", "release-apps"):
         assert "FAILED" in rows[name]
-    assert "DID NOT RUN" in rows["path-policy"]
-    assert "the job reported no results" in rows["path-policy"]
+    assert "DID NOT RUN" in rows["path-total"]
+    assert "the job reported no results" in rows["path-total"]
     assert "DID NOT RUN" in rows["release-audit"]
     assert "the advisories in" in rows["release-audit"]
     beginnings = [
@@ -282,4 +282,4 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     runs = {one["runs"][0]["automationDetails"]["id"]: one["runs"][0] for one in server.alerts}
     assert sum(len(run["results"]) for run in runs.values()) == 5
     assert "fuzzfarm/lemon/" in runs
-    assert "fuzzfarm/path-policy/" not in runs
+    assert "fuzzfarm/path-total/" not in runs

@@ -38,6 +38,7 @@ INDIRECT = {
     "reports/nightly/commands.py": "triage/markup.py",
     "reports/pages/live.py": "reports/pages/page.py",
     "triage/commands/export.py": "triage/export/records.py",
+    "triage/export/replay_tests.py": "triage/export/standalone.py",
     "triage/github/tracker.py": "triage/github/drafts.py",
 }
 """The modules that write a finished document, each with one that has screened its content."""

@@ -69,7 +69,7 @@ def reason(pattern: Pattern) -> str:
     if pattern.subject in parts.subjects.split():
         return f"the subject {pattern.subject} of {pattern.target} is retired: {ADVICE}"
     if f"{pattern.check}@{pattern.subject}" in parts.jobs.split():
-        return f"{pattern.target}:{pattern.check} is retired for {pattern.subject}: {ADVICE}"
+        return f"the job {pattern.target}:{pattern.check}@{pattern.subject} is retired: {ADVICE}"
     return ""
 
 

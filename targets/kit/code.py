@@ -7,13 +7,14 @@ import contextlib
 import dis
 import inspect
 import os
+import pkgutil
 import sys
 import tracemalloc
 from collections.abc import Callable, Mapping, Sequence
 from types import BuiltinFunctionType, ModuleType, TracebackType
 from typing import Any, Protocol, TypeVar
 
-from fuzzfarm.targets.frontends.pyfunction import callee, names, preparation, rejections
+from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.kit import acceptance, binding
@@ -51,10 +52,14 @@ class Code:
         self.contract = Contract.of(record)
         self.methods = method_names(record)
         """The method that the settings name for an operation. An empty name leaves it out."""
-        owner, self.function = names.resolve(self.name)
-        self._attribute = settings.qualname.rpartition(".")[2]
-        self.owner: Any = owner if callee.needs_instance(owner, self._attribute) else None
+        # `names.resolve` would hide the error of a failed import, which may be a crash.
+        holder, _, self._attribute = str(self.name).rpartition(".")
+        self.function: Any = pkgutil.resolve_name(str(self.name))
+        self.owner: Any = None
         """The class whose instance the method needs, or None."""
+        if "." in settings.qualname:
+            owner = pkgutil.resolve_name(holder)
+            self.owner = owner if callee.needs_instance(owner, self._attribute) else None
         self.allow = tuple(settings.allow)
         self.only_allow = tuple(settings.only_allow)
         self._rules = rejections.Rejections(self, settings.own, settings.allow, settings.only_allow)

@@ -112,9 +112,9 @@ def test_downloads_and_a_tar_of_a_home_are_imported(tmp_path):
     (got / f"{NAME} (1)").write_bytes(b":-5\r\n")
     for beside in (f"__MACOSX/._{NAME}", f"._{NAME}"):
         (got / beside).write_bytes(b"\0\5\26\7")
-    done = farm.triage("import", "got", "--on", "resp:parse@reference+echo", "--json")
+    done = farm.triage("import", "got", "--on", "resp:parse@reference+strict-text", "--json")
     assert json.loads(done.stdout)["passed"] == [f"got/{NAME} (1)"]
-    farm.fuzz("run", "resp:parse@reference+echo", "--executions", "300")
+    farm.fuzz("run", "resp:parse@reference+strict-text", "--executions", "300")
     (farm.home / "envs").mkdir(exist_ok=True)
     (farm.home / "envs" / "python").symlink_to("/nowhere")
     with tarfile.open(tmp_path / "home.tgz", "w:gz") as archive:

@@ -158,7 +158,7 @@ def test_every_setting_word_and_rule_is_printed_with_a_meaning(target: str) -> N
 @pytest.mark.parametrize(
     ("target", "required", "other"),
     [
-        ("resp", "values", "own-reply"),
+        ("resp", "values", "max-depth"),
         ("path", "contained", "refuses-links"),
         ("gossip", "converges", "replicates"),
         ("kv", "answers", "serializable"),

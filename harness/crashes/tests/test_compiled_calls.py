@@ -13,7 +13,7 @@ from fuzzfarm.harness.failures.compiled_calls import with_culprit
 from fuzzfarm.harness.failures.failure import as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.support.home import open_home
-from fuzzfarm.targets.resp.subjects import hiredis as adapter
+from fuzzfarm.targets.resp.libraries import hiredis as adapter
 
 RUNNER = "/lib/fuzzfarm/targets/frontends/pyfunction/programs/running.py"
 OWN = ("hiredis",)

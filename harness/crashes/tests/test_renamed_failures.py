@@ -11,9 +11,6 @@ from fuzzfarm.harness.failures.fingerprint import crash_id
 from fuzzfarm.harness.failures.native import stacks
 from fuzzfarm.harness.failures.native_reports import failure_from_output
 from fuzzfarm.harness.support.home import open_home
-from fuzzfarm.targets.resp.checks import serve
-from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.resp.subjects.reference import reference
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 REPORT = """==7==ERROR: AddressSanitizer: SEGV on unknown address 0x7 (pc 0x1 bp 0x2 sp 0x3 T0)
@@ -29,14 +26,10 @@ def occurrence(failure, data, run):
 
 
 def wrong_reply(name):
-    good = reference()
-
-    def accept_anything(data):
-        replies = good.serve(data)
-        return b"+OK\r\n" if replies.startswith(b"-") else replies
-
+    violation = Violation("the reply to an unknown command is wrong", repr(name))
+    violation.former_key = f"serve: the reply to ?{name.decode()} is wrong"
     with pytest.raises(Violation) as caught:
-        serve.check(b"\0" + name, Implementation("bad", good.read, serve=accept_anything))
+        raise violation
     return from_exception(caught.value)
 
 

@@ -89,7 +89,7 @@ def needs_of(job: Job) -> Needs:
         needs.files.append(kept)
     if not item.found.built_in and item.found.sys_path:
         needs.files.append(item.found.corpus)
-    if described is not None:
+    if described is not None and not item.subject.shipped:
         needs.files += map(pathlib.Path, (*described.files, *settings.seeds))
         needs.files += filter(None, [job.own_dictionary])
         options = user_code.split_options(parse(item.name).argument)[1]

@@ -13,7 +13,7 @@ from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests import name_tests
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.harness.tests.toy import fuzzer
-from fuzzfarm.targets.discovery.registry import REPLACEABLE, open_target
+from fuzzfarm.targets.discovery.registry import REPLACEABLE, discover
 from fuzzfarm.targets.frontends.libfuzzer.kind import Binary
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
@@ -127,7 +127,7 @@ def test_the_tables_agree_with_the_engines_and_targets():
     assert all(engine.is_python for engine in engines if engine.forking)
     assert not REPLACEABLE & front_ends.FRONT_ENDS.keys()
     for name in front_ends.FRONT_ENDS:
-        found = open_target(f"fuzzfarm.targets.{name}")
+        found = discover(names=[name]).found[name]
         languages = {engine_of(check).is_python for check in found.target.checks.values()}
         assert languages == {not front_ends.named(found.name).is_compiled}
 

@@ -147,7 +147,7 @@ def test_show(project):
         assert re.search(rf'{name}(:|", line ){project.line}\b', shown)
 
 
-@pytest.mark.core_cases("api", "libfuzzer", "subject")
+@pytest.mark.core_cases("libfuzzer", "subject")
 def test_minimize(project):
     before = decisions_in(project.data)
     project.type(f"triage minimize {project.crash} --seconds 200")
@@ -224,7 +224,7 @@ def test_file(project):
     assert project.row.title in project.clone("reader").type(commands, 1).stdout
 
 
-@pytest.mark.core_cases("libfuzzer", "subject", "wire")
+@pytest.mark.core_cases("libfuzzer", "subject")
 def test_coverage(project):
     selection = shlex.quote(project.row.selection)
     command = f"fuzz coverage {selection} --lcov ../lcov.info --html ../pages"

@@ -45,8 +45,7 @@ def jobs(tmp_path, monkeypatch):
     ("settings", "text", "message"),
     [
         (LOADER, "wasm:limits", "cannot test modules:load: a loader runs no module"),
-        (LOADER, "wasm:differential", "its checks are load; wasm:differential@reference tests"),
-        (LOADER, "wasm:e*", "cannot test modules:load"),
+        (LOADER, "wasm:li*", "cannot test modules:load"),
         (LOADER, "wasm:limits@modules:load", "a loader runs no module"),
         (STORE, "kv:wire", "kv:wire cannot test modules:Engine"),
         (STORE, "kv:stress", "kv:stress cannot test modules:Engine"),
@@ -64,12 +63,12 @@ def test_the_reference_does_not_stand_in(jobs, settings, text, message):
     ("settings", "text", "job"),
     [
         (LOADER, "wasm", "wasm:load@code://modules:load"),
-        (LOADER, "wasm:limits@reference", "wasm:limits@reference"),
+        (LOADER, "wasm:load@reference", "wasm:load@reference"),
         (SERVER, "kv:agree", "kv:agree@server://mine"),
         (SERVER, "kv:stress", "kv:stress@server://mine"),
         (STORE + SERVER, "kv:wire", "kv:wire@server://mine"),
         (RUNNING, "kv:agree@reference", "kv:agree@reference"),
-        (SERVER + "porrt = 1", "sql:total", "sql:total@reference"),
+        (SERVER + "porrt = 1", "path:total", "path:total@reference"),
     ],
 )
 def test_the_declared_subject_is_tested(jobs, settings, text, job):

@@ -86,7 +86,7 @@ def test_listing_imports_no_subject_and_no_engine() -> None:
     )
     imported = set(done.stdout.split())
     assert "fuzzfarm" in imported
-    assert not imported & {"redis", "atheris", "hiredis", "fakeredis", "hypothesis", "click"}
+    assert not imported & {"redis", "atheris", "hiredis", "hypothesis", "click"}
 
 
 def test_a_package_of_the_project_holds_targets(tmp_path: pathlib.Path) -> None:

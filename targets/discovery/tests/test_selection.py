@@ -236,17 +236,17 @@ def test_a_package_means_all_its_subjects() -> None:
     """`@redis` selects every subject of redis-py. A version omits those that it cannot have."""
     known = discover()
     found = [item.subject_name for item in selection.select(["resp:parse@redis"], known)]
-    assert found == ["redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis"]
-    old = [item.subject_name for item in selection.select(["resp:parse@Redis==4.4.0"], known)]
-    assert old == ["redis-py"]
+    assert found == ["redis-py", "redis-py-resp3"]
+    old = [item.subject_name for item in selection.select(["sql:total@SQLparse==0.4.2"], known)]
+    assert old == ["sqlparse"]
 
 
 def test_an_unsupported_version_is_reported_with_the_supported_ones() -> None:
     """The pin is the cause, so the message states the subject's requirement."""
     with pytest.raises(
-        FarmError, match=r"werkzeug of path needs Werkzeug>=[\d.]+: pin such a version$"
+        FarmError, match=r"redis-py-resp3 of resp needs redis>=[\d.]+: pin such a version$"
     ):
-        selection.select(["path@Werkzeug==0.9"], discover())
+        selection.select(["resp@redis==4.4.0"], discover())
 
 
 def test_a_fault_is_injected_in_the_reference_only() -> None:

@@ -15,4 +15,7 @@ class Parser:
     def feed(self, chunk: bytes) -> list[object]:
         """Return the values that the chunk completes."""
         self._reader.feed(chunk)
-        return list(iter(self._reader.gets, ...))
+        values = []
+        while (value := self._reader.gets()) is not ...:
+            values.append(value)
+        return values

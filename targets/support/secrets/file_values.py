@@ -49,8 +49,7 @@ def of(file_name: str, data: bytes) -> list[Value]:
         if "\N{REPLACEMENT CHARACTER}" in text or "\0" in text:
             whole = Value("", data[:MOST_PARSED_BYTES].decode("latin-1"))
             strings = _in_text(re.sub(r"[^ -~]+", "\n", text))
-            named = (it for it in _in_text(any_text(data[:MOST_PARSED_BYTES])) if it.name)
-            values = itertools.chain([whole], strings, named)
+            values = itertools.chain([whole], strings, _in_text(any_text(data[:MOST_PARSED_BYTES])))
     return list(dict.fromkeys(itertools.islice(values, MOST_VALUES)))
 
 

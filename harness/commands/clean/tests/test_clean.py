@@ -81,7 +81,7 @@ def test_a_dry_run_lists_exactly_what_is_removed(home, clean, tmp_path):
     }
     old = {run_of(home, 31), aged(home.envs / "a-1", 31, "made.json", "bring/x")}
     old |= {aged(home.runs / "replay-old12345", 2, "x"), aged(home.envs / "a-3.making-7", 2, "x")}
-    old.add(aged(tmp_path / "cache" / "methods", 31, "code") / "code")
+    old.add(aged(tmp_path / "cache" / "seeds", 31, "code") / "code")
     before = {*tmp_path.rglob("*")}
     planned = clean("--dry-run")
     assert {*tmp_path.rglob("*")} == before

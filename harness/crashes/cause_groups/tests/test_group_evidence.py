@@ -20,10 +20,10 @@ from fuzzfarm.targets.discovery.registry import discover
 def found(tmp_path_factory):
     """Return a state directory with two crashes of one injected bug, and their job."""
     home = open_home(tmp_path_factory.mktemp("home"))
-    (job,), _ = make_jobs(["resp:parse@+one-null"], discover(names=["resp"]), home, (), 1)
+    (job,), _ = make_jobs(["resp:parse@+lost-sign"], discover(names=["resp"]), home, (), 1)
     crashes = []
     with replay_cases.replaying(home, job) as replayer:
-        for data in (b"$-5\r\n", b"$-\r\n"):
+        for data in (b":-5\r\n", b"*1\r\n:-5\r\n"):
             seen = replay_cases.occurrence(job, replayer.run(data).failure, data, "run", 1.0)
             crashes.append(store.record(home, dataclasses.replace(seen, failed=1, tries=1))[0])
     return home, job, crashes

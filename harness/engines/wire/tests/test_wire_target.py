@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import importlib
 import json
 import pathlib
 import random
@@ -141,7 +140,7 @@ def test_a_graph_is_used(tmp_path, by_address):
             assert "the drawer is full" in done.stdout
 
 
-def test_a_target_of_the_user_wins_and_the_old_import_works(tmp_path):
+def test_a_target_of_the_user_wins(tmp_path):
     folder = tmp_path / "own_wire_targets" / "wire"
     folder.mkdir(parents=True)
     (folder.parent / "__init__.py").touch()
@@ -150,7 +149,6 @@ def test_a_target_of_the_user_wins_and_the_old_import_works(tmp_path):
     (tmp_path / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["own_wire_targets"]\n')
     registry = discover(tmp_path, ["wire"])
     assert (registry.found["wire"].module, registry.broken) == ("own_wire_targets.wire", ())
-    assert importlib.import_module("fuzzfarm.targets.wire.dialogs").read is read
 
 
 @pytest.mark.parametrize(

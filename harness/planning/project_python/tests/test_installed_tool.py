@@ -144,8 +144,8 @@ def shell(request, tmp_path_factory):
 @pytest.mark.core
 def test_every_built_in_target_runs(shell):
     output = shell.run(f"fuzz run {' '.join(TARGETS)} {BRIEFLY} --verbose --fail-on nothing")
-    # A seed shows a real bug of some releases of redis-py.
-    assert set(re.findall(r"(\S+): crash-", output)) <= {"resp:pubsub@redis-py"}
+    # Seeds show real bugs of the libraries.
+    assert not re.findall(r"@reference: crash-", output)
     assert " in .venv" in output
     for target in TARGETS:
         assert re.search(rf"^{target}:\w+@reference: [1-9]\d* executions in", output, re.MULTILINE)
@@ -180,7 +180,7 @@ def test_a_subject_is_tested_in_the_projects_version(shell):
 
 @pytest.mark.core
 def test_one_command_adds_the_missing_subjects_and_keeps_the_extras(shell):
-    run = f"fuzz run scheduler:parse@cronsim path:total@bottle {BRIEFLY} --fail-on nothing"
+    run = f"fuzz run scheduler:expressions@cronsim wasm:load@pywasm {BRIEFLY} --fail-on nothing"
     (line,) = shell.run(run, code=3).splitlines()
     assert line.count(" install ") == line.count(" tool install ") == 1
     shell.run(line.partition("need packages: ")[2])
