@@ -30,7 +30,7 @@ jobs:
       - run: pipx install 'uv>=0.9,<1'
       - env:
           VERSION: ${{ matrix.python }}
-          OPTION: ${{ github.event_name == 'push' && '--all' || '' }}
+          OPTION: ${{ github.event_name == 'push' && matrix.python == '3.11' && '--all' || '' }}
         run: |
           uv python install "$VERSION"
           PYTHON=$(uv python find "$VERSION") .ci/run ${OPTION:+"$OPTION"}

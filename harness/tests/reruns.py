@@ -14,9 +14,11 @@ from collections.abc import Generator
 
 import pytest
 
-from fuzzfarm.harness.tests import leaked_state
+from fuzzfarm.harness.tests import leaked_state, timings
 
 MAX_RERUNS = 3
+MAX_SLOW_RERUNS = 12
+"""Cold caches and busy neighbours cost CPU time, so a test is too slow only if it is so alone."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -40,6 +42,7 @@ class Reruns:
     def __init__(self, log: pathlib.Path) -> None:
         self._log = log
         self._failed: set[str] = set()
+        self._slow: set[str] = set()
         self._is_final = False
         """Whether there is a failure that a rerun must not excuse."""
 
@@ -47,7 +50,9 @@ class Reruns:
         self._is_final |= report.failed
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if report.failed:
+        if report.failed and report.longreprtext.startswith(timings.TOO_SLOW):
+            self._slow.add(report.nodeid)
+        elif report.failed:
             self._failed.add(report.nodeid)
             is_leak = report.when == "teardown" and leaked_state.HEADING in report.longreprtext
             self._is_final |= is_leak or "integration" not in report.keywords
@@ -56,12 +61,19 @@ class Reruns:
     def pytest_sessionfinish(self, session: pytest.Session) -> Generator[None, None, None]:
         yield  # the workers have ended, and the first failures have been printed
         is_complete = session.exitstatus == pytest.ExitCode.TESTS_FAILED and not session.shouldfail
-        if not is_complete or self._is_final or not 0 < len(self._failed) <= MAX_RERUNS:
+        tests = sorted(self._failed | self._slow)
+        are_few = len(self._failed) <= MAX_RERUNS and len(self._slow) <= MAX_SLOW_RERUNS
+        if not is_complete or self._is_final or not tests or not are_few:
             return
-        passes = {test: _passes_alone(session.config, test) for test in sorted(self._failed)}
+        passes = {test: _passes_alone(session.config, test) for test in tests}
         with self._log.open("w", encoding="utf-8") as log:
             for test, has_passed in passes.items():
-                verdict = "FLAKY, find the cause" if has_passed else "FAILED twice"
+                if not has_passed:
+                    verdict = "FAILED twice"
+                elif test in self._failed:
+                    verdict = "FLAKY, find the cause"
+                else:
+                    verdict = "too slow next to other tests"
                 print(f"{verdict}: {test}", file=log)
         if all(passes.values()):
             session.exitstatus = pytest.ExitCode.OK
@@ -72,4 +84,5 @@ def _passes_alone(config: pytest.Config, test: str) -> bool:
     command = [sys.executable, "-m", "pytest", "-c", config.inipath, "--rootdir", config.rootpath]
     command += ["-n", "0", "-m", config.option.markexpr, "--quiet", test]
     command += ["--hypothesis-seed", config.getoption("hypothesis_seed")]
+    command += ["--max-cpu-seconds", str(config.getoption("max_cpu_seconds"))]
     return subprocess.run(command, cwd=config.rootpath, check=False).returncode == 0

@@ -51,6 +51,22 @@ def test_leaky(): IS_ALONE or os.chdir("/")
 
 def test_fast(): assert IS_ALONE
 """
+SLOW = """
+import os, time
+import pytest
+
+pytestmark = pytest.mark.integration
+
+def work():
+    end_s = time.process_time() + 0.4
+    while time.process_time() < end_s: pass
+
+def test_always(): work()
+def test_crowded(): "PYTEST_XDIST_WORKER" in os.environ and work()
+
+@pytest.mark.nightly
+def test_long(): work()
+"""
 
 
 def run_pytest(folder, text, *arguments):
@@ -92,3 +108,16 @@ def test_which_failures_are_rerun(tmp_path, monkeypatch, selection, code, lines)
     done = run_pytest(tmp_path, FAILING, "-n", "1", "-k", selection, f"--rerun-alone={log}")
     assert done.returncode == code, done.stdout
     assert log.read_text().replace("test_some.py::", "").splitlines() == lines
+
+
+def test_a_test_fails_if_it_is_too_slow_alone_too_unless_it_is_nightly(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
+    log = tmp_path / "reruns"
+    done = run_pytest(
+        tmp_path, SLOW, "-n", "1", "-m", "", "--max-cpu-seconds=0.3", f"--rerun-alone={log}"
+    )
+    assert done.returncode == 1, done.stdout
+    assert log.read_text().replace("test_some.py::", "").splitlines() == [
+        "FAILED twice: test_always",
+        "too slow next to other tests: test_crowded",
+    ]

@@ -1,4 +1,4 @@
-"""A pytest plugin that reports the slowest test files. It is named in pyproject.toml.
+"""A pytest plugin that limits and reports the CPU time of tests. It is named in pyproject.toml.
 
 CPU time includes the child processes that a test has waited for. Unlike wall time, it hardly
 depends on the tests that run at the same moment.
@@ -7,6 +7,7 @@ depends on the tests that run at the same moment.
 from __future__ import annotations
 
 import collections
+import math
 import os
 from collections.abc import Generator
 
@@ -14,8 +15,17 @@ import pytest
 
 from fuzzfarm.harness.tests import command_server
 
+TOO_SLOW = "The test is too slow"
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--max-cpu-seconds",
+        type=float,
+        default=math.inf,
+        metavar="N",
+        help="Fail a test that is not nightly if its body uses more than N CPU seconds.",
+    )
     parser.addoption(
         "--slowest-files",
         type=int,
@@ -26,7 +36,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.pluginmanager.register(Timings(config.getoption("slowest_files")))
+    timings = Timings(config.getoption("slowest_files"), config.getoption("max_cpu_seconds"))
+    config.pluginmanager.register(timings)
 
 
 def used_cpu_s() -> float:
@@ -39,8 +50,9 @@ def used_cpu_s() -> float:
 class Timings:
     """The time of each test file. Workers of pytest-xdist measure it, and their parent adds it."""
 
-    def __init__(self, shown: int) -> None:
+    def __init__(self, shown: int, max_cpu_s: float) -> None:
         self._shown = shown
+        self._max_cpu_s = max_cpu_s
         self._last_cpu_s = 0.0
         self._cpu_s = collections.defaultdict(float)
         self._wall_s = collections.defaultdict(float)
@@ -54,6 +66,14 @@ class Timings:
         now_s = used_cpu_s()
         report.cpu_s = now_s - self._last_cpu_s  # pytest-xdist passes on extra attributes
         self._last_cpu_s = now_s
+        # A fixture is left out, because many tests may share it.
+        is_limited = report.when == "call" and report.passed and "nightly" not in report.keywords
+        if is_limited and report.cpu_s > self._max_cpu_s:
+            report.outcome = "failed"
+            report.longrepr = (
+                f"{TOO_SLOW}: it used {report.cpu_s:.1f} CPU seconds, and the limit is "
+                f"{self._max_cpu_s:g}. Make it cheaper, or mark it `nightly`."
+            )
         return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:

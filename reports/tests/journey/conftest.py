@@ -2,7 +2,8 @@
 
 import pytest
 
-WHOLE_ROWS = {"function", "libfuzzer", "subject"}
+from fuzzfarm.reports.tests.journey.rows import WHOLE_ROWS
+
 BASIC_COLUMNS = {"bare_run", "replay"}
 OTHER_CELLS = {("gate", "go"), ("doctor", "portable-package")}
 

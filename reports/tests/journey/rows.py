@@ -435,8 +435,8 @@ ROWS |= {
     f"portable-{name}": dataclasses.replace(ROWS[name], is_portable=True)
     for name in ("function", "class", "package", "harness", "hypothesis", "target", "built-in")
 }
-ENGINE_ROWS = {"function", "harness", "hypothesis", "libfuzzer", "go", "api", "wire", "cluster"}
-"""One row for each engine. CI runs the commands that these suggest, and parses those of the rest.
+WHOLE_ROWS = {"function", "libfuzzer", "subject"}
+"""The rows of which CI runs every cell, and the commands that these suggest.
 
-The nightly tier runs them for every row.
+For the others it only parses those commands. The nightly tier runs them for every row.
 """

@@ -29,7 +29,7 @@ from fuzzfarm.reports.tests.journey.local_data import (
     careless_project,
 )
 from fuzzfarm.reports.tests.journey.project import Project
-from fuzzfarm.reports.tests.journey.rows import ENGINE_ROWS, ROWS
+from fuzzfarm.reports.tests.journey.rows import ROWS, WHOLE_ROWS
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.toolkit.case_files import decisions_in
@@ -44,7 +44,7 @@ def project(request, tmp_path_factory):
     if missing and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip(f"{', '.join(missing)} is not installed")
     is_nightly = "not nightly" not in request.config.option.markexpr
-    runs_advice = is_nightly or request.param in ENGINE_ROWS
+    runs_advice = is_nightly or request.param in WHOLE_ROWS
     return Project.create(row, tmp_path_factory.mktemp("journey"), runs_advice=runs_advice)
 
 
