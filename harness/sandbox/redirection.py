@@ -66,7 +66,7 @@ class _Function:
         self._original = getattr(owner, name)
         self._paths = tuple(enumerate(paths.items()))
         self.after: Callable[..., Any] | None = None
-        functools.update_wrapper(self, self._original)
+        functools.update_wrapper(self, self._original, updated=())  # it may be a wrapper too
         self.__module__, self._name = owner.__name__, name
         for functions in _CAPABILITIES:
             if self._original in functions:

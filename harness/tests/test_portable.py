@@ -61,7 +61,6 @@ FOR_LINUX = {
     "names that are only compared": (
         "harness/sandbox/redirection.py",
         "targets/frontends/pyfunction/programs/recording/encoding.py",
-        "triage/export/statements.py",
     ),
     "benchmarks for developers": ("reports/bench/",),
 }

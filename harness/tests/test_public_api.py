@@ -49,8 +49,7 @@ def test_documents_and_templates_import_only_public_names() -> None:
         for name in imported(file.text)
     }
     assert ("harness/commands/templates/parse.py.txt", "fuzzfarm.Violation") in used
-    old_forms = {("CHANGELOG.md", f"{top}targets.kinds.Target") for top in ("", "fuzzfarm.")}
-    assert {(path, name) for path, name in used if name not in PUBLIC} == old_forms
+    assert {(path, name) for path, name in used if name not in PUBLIC} == set()
 
 
 def test_every_form_of_import_is_seen() -> None:

@@ -18,11 +18,13 @@ from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.events.finding import Finding
+from fuzzfarm.harness.jobs.replay_conditions import OWN_CHECKS, needs_of_stored
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.harness.support.home import default_root, open_home
+from fuzzfarm.targets.discovery import retired
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -153,10 +155,12 @@ def _line(done: Minimized, reduction: str) -> str:
     effort = f"{result.executions:,} executions in {result.seconds:.1f} s"
     if not result.reproducible:
         other = f" in the same way, but as {', '.join(done.others)}" if done.others else ""
+        advice = f"run `triage verify {crash.id}` to try again"
+        if any(need.name == OWN_CHECKS for need in needs_of_stored(crash)):
+            advice = f"its check is retired: {retired.ADVICE}"
         return (
             f"{crash.id}  {crash.state}: does not fail{other}: 0 of {result.tries} replays in "
-            f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; run "
-            f"`triage verify {crash.id}` to try again"
+            f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; {advice}"
         )
     if result.is_opaque or result.has_slipped:
         cause = "Hypothesis has already shrunk this test case"

@@ -75,27 +75,6 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
     passes("ruff", "check", "--no-cache")
 
 
-@pytest.mark.integration
-@pytest.mark.core
-@pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
-def test_a_target_from_an_earlier_version_still_works(tmp_path: pathlib.Path, package: str) -> None:
-    """Earlier versions wrote the same files with other imports."""
-    new("cron")
-    old_imports = {
-        "fuzzfarm import Fuzz": f"{package}.kinds import Fuzz",
-        "fuzzfarm import Violation": f"{package}.oracles import Violation",
-    }
-    for file in tmp_path.rglob("*.py"):
-        text = file.read_text(encoding="utf-8")
-        for current, old in old_imports.items():
-            text = text.replace(current, old)
-        file.write_text(text, encoding="utf-8")
-    assert f"from {package}.kinds" in (tmp_path / "fuzz_targets/cron/__init__.py").read_text()
-    (cron,) = selection.select(["cron"], registry.discover(tmp_path))
-    assert contract.problems(cron.found) == []
-    passes("pytest", "-q", "-p", "no:cacheprovider")
-
-
 def test_a_broken_contract_fails_with_its_problems(tmp_path: pathlib.Path) -> None:
     new("cron")
     (tmp_path / "fuzz_targets/cron/parse.py").write_text("", encoding="utf-8")

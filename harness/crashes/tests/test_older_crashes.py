@@ -126,14 +126,16 @@ def test_files_stored_with_an_old_crash_have_a_path_at_once(tmp_path: Path) -> N
 @pytest.mark.integration
 @pytest.mark.core
 def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
-    """The command minimizes an input, given the crash's old ID."""
+    """The command minimizes an input, given the crash's old ID, unless its check is retired."""
     shutil.copytree(STORED, tmp_path / "home")
     project = tmp_path / "project"
     project.mkdir()
     farm = Farm(tmp_path / "home", project)
-    done = farm.triage("minimize", "crash-3c0f912f754f")
+    done = farm.triage("minimize", "crash-06c681973560")
     assert done.code == 0, done.stderr
     assert "replays failed" in done.stdout
+    done = farm.triage("minimize", "crash-3c0f912f754f")
+    assert (done.code, "0.4.0 is the last version" in done.stdout) == (1, True)
 
 
 def test_an_old_folder_that_is_copied_in_after_the_migration_gets_its_place(home: Home) -> None:

@@ -178,7 +178,9 @@ def test_an_adaptive_cluster_has_a_node_for_as_long_as_the_run_lasts(farm, tmp_p
     with managed_cluster(tmp_path / "dask") as cluster:
         adaptive = cluster.adapt(minimum=0, maximum=2, interval="100ms", wait_count=2)
         address = cluster.scheduler_address
-        done = farm.fuzz("run", "resp:parse", "--executions", "300", "--distribute", address)
+        done = farm.fuzz(
+            "run", "resp:parse@reference", "--executions", "300", "--distribute", address
+        )
         assert done.code == 0, done.stderr
         assert "1 node with 1 core took part" in done.stdout
         until(lambda: not cluster.scheduler.workers and not cluster.scheduler.tasks)

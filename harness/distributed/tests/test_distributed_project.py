@@ -390,6 +390,6 @@ def test_cluster_check_lists_nodes_and_jobs(project):
     for one in result["nodes"]:
         assert (one["cores"], one["machine"]["system"]) == (1, "Linux")
         assert one["can_run"] == ["pyharness:atheris@file://fuzz_shop.py"]
-    done = fuzz("distributed", "check", "local", "resp:parse", cwd=project)
+    done = fuzz("distributed", "check", "local", "resp:parse@reference", cwd=project)
     assert done.returncode == 0
     assert "can run 1 of 1 job: resp:parse@reference" in done.stdout
