@@ -7,6 +7,7 @@ import os
 import pathlib
 import secrets
 import shutil
+import signal
 from typing import Any, Final
 
 import pymysql
@@ -120,7 +121,12 @@ class Servers:
         (self._folder / "users.sql").write_text(_USERS.format(NAME, self.password), "ascii")
         words = [*self._words("mariadb-install-db", "primary"), "--skip-test-db", "--force"]
         _run_installer(words)
-        shutil.copytree(self._folder / "primary", self._folder / "replica")
+        # The sandbox suspends each `chmod`, which this process's timer could then interrupt.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
+        try:
+            shutil.copytree(self._folder / "primary", self._folder / "replica")
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
     def _start(self, role: str, *more: str) -> None:
         def answers(port: int) -> bool:
