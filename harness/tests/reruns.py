@@ -50,7 +50,7 @@ class Reruns:
         self._is_final |= report.failed
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        if report.failed and report.longreprtext.startswith(timings.TOO_SLOW):
+        if report.failed and timings.TOO_SLOW in report.longreprtext:
             self._slow.add(report.nodeid)
         elif report.failed:
             self._failed.add(report.nodeid)

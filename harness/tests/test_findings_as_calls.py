@@ -2,11 +2,13 @@
 
 import dataclasses
 import json
+import pathlib
 import re
 import subprocess
 import sys
 
 import pytest
+import redis
 
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.tests.findings import own_lines, pytest_code
@@ -238,6 +240,7 @@ def test_a_session_with_a_helper_can_be_pasted_into_a_python_without_fuzzfarm(tm
     found, *rest = next(lines for lines in sessions if "from fuzzfarm" in "".join(lines))
     importing = next(line for line in rest if line.startswith("from fuzzfarm"))
 
-    # Without `site`, the interpreter has none of the installed packages.
-    command = [sys.executable, "-S", "-c", f"{found}\n{importing}"]
+    # Without `site`, the interpreter finds the library through this line, but not fuzzfarm.
+    library = f"sys.path.append({str(pathlib.Path(redis.__file__).parents[1])!r})"
+    command = [sys.executable, "-S", "-c", f"{found}\n{library}\n{importing}"]
     assert subprocess.run(command, cwd=farm.project, check=False).returncode == 0

@@ -150,7 +150,7 @@ def test_a_run_on_the_reference_points_to_a_harness_of_the_same_name(farm):
     harness = "import atheris, sys\natheris.Setup(sys.argv, len)\natheris.Fuzz()\n"
     (farm.project / "fuzz/sql.py").write_text(harness)
     output = farm.fuzz("run", "sql:bounds", *SHORT).stdout
-    assert "tested fuzzfarm's reference, but none of your code" in output
+    assert "tested fuzzfarm's reference and sqlparse, but none of your code" in output
     assert "your harness sql runs with: fuzz run fuzz/sql.py" in output
 
 

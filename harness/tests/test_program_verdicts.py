@@ -50,7 +50,7 @@ def test_a_failed_build_stops_no_other_subject_and_fixes_no_crash(farm):
     replace(farm.project / "keel.c", DIGITS, "")
     assert farm.fuzz("run", "sql:literals", *SHORT).code == 1
     (farm.project / "keel.c").write_text("no C")
-    done = farm.fuzz("run", "sql:total", "resp:parse", *SHORT)
+    done = farm.fuzz("run", "sql:total", "resp:parse@reference", *SHORT)
     assert (done.code, "resp:parse@reference: " in done.stdout) == (3, True), done.stdout
     assert farm.triage("verify", *farm.crashes).code == 3
     assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}

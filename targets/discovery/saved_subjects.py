@@ -104,8 +104,11 @@ def _editing(file: pathlib.Path, target: str, entry: Mapping[str, object]) -> It
             return
         from fuzzfarm.targets.support import toml_values
 
+        # A program's entry gets a table of its own, because users add keys such as `build`.
+        wraps = old is None and _CODE not in entry
         try:
-            draft.text = toml_values.with_value(draft.text, (*_SUBJECTS, target), subjects[target])
+            path = (*_SUBJECTS, target)
+            draft.text = toml_values.with_value(draft.text, path, subjects[target], wraps=wraps)
         except ValueError as error:
             raise FarmError(
                 f"{file} cannot be edited: {error}: add {toml_values.written(entry)} to {target} "

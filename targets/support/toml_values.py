@@ -30,11 +30,11 @@ def written(value: object) -> str:
     return str(tomlkit.item(value).as_string())
 
 
-def with_value(text: str, path: Sequence[str], value: object) -> str:
+def with_value(text: str, path: Sequence[str], value: object, *, wraps: bool = False) -> str:
     """Return a text in which the keys of a path lead to a value.
 
-    Tables and lists are extended in place. Raise ValueError if the text has a form that tomlkit
-    cannot edit without changing other values or losing a comment.
+    Tables and lists are extended in place. With `wraps`, even a short value gets several lines.
+    Raise ValueError if tomlkit cannot edit the text without changing other values or comments.
     """
     intended = tomllib.loads(text)
     table = intended
@@ -47,7 +47,8 @@ def with_value(text: str, path: Sequence[str], value: object) -> str:
         parked += "\n"
     try:
         document = tomlkit.parse(parked)
-        _put(document, path, value, is_inline=False, text=text)
+        is_long = wraps or len(f"{path[-1]} = {written(value)}") > _COLUMNS
+        _put(document, path, value, is_inline=False, is_long=is_long, text=text)
         result = tomlkit.dumps(document)
     except TOMLKitError as error:
         raise ValueError(str(error)) from error
@@ -59,10 +60,12 @@ def with_value(text: str, path: Sequence[str], value: object) -> str:
     return result
 
 
-def _put(table: Any, path: Sequence[str], value: object, *, is_inline: bool, text: str) -> None:
+def _put(
+    table: Any, path: Sequence[str], value: object, *, is_inline: bool, is_long: bool, text: str
+) -> None:
     key, *rest = path
     is_inline = is_inline or isinstance(table, InlineTable)
-    is_long = not is_inline and len(f"{path[-1]} = {written(value)}") > _COLUMNS
+    is_long = is_long and not is_inline
     if key not in table:
         item = _on_several_lines(value) if is_long else _on_one_line(value)
         for name in reversed(rest):
@@ -71,7 +74,7 @@ def _put(table: Any, path: Sequence[str], value: object, *, is_inline: bool, tex
             item = parent
         table[key] = item
     elif rest:
-        _put(table[key], rest, value, is_inline=is_inline, text=text)
+        _put(table[key], rest, value, is_inline=is_inline, is_long=is_long, text=text)
     elif is_long and _may_move(key, table[key], text):
         table[key] = _on_several_lines(value)
     else:
@@ -97,7 +100,7 @@ def _update(parent: Any, key: str | int, value: object) -> None:
         old = parent[key]
     if isinstance(old, dict) and isinstance(value, dict) and old.keys() <= value.keys():
         for name, item in value.items():
-            _put(old, [name], item, is_inline=True, text="")
+            _put(old, [name], item, is_inline=True, is_long=False, text="")
     elif isinstance(old, list) and isinstance(value, list) and len(old) <= len(value):
         for index, item in enumerate(value[: len(old)]):
             _update(old, index, item)

@@ -23,7 +23,7 @@ def found(tmp_path_factory):
     (job,), _ = make_jobs(["resp:parse@+lost-sign"], discover(names=["resp"]), home, (), 1)
     crashes = []
     with replay_cases.replaying(home, job) as replayer:
-        for data in (b":-5\r\n", b"*1\r\n:-5\r\n"):
+        for data in (b":-5\r\n", b"*2\r\n$-1\r\n:-5\r\n"):
             seen = replay_cases.occurrence(job, replayer.run(data).failure, data, "run", 1.0)
             crashes.append(store.record(home, dataclasses.replace(seen, failed=1, tries=1))[0])
     return home, job, crashes
