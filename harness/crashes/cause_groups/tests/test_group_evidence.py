@@ -16,14 +16,26 @@ from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
 
 
+PARSER = """
+def normalize(sql):
+    if sql.startswith("!"):
+        return [][0]
+    if sql.startswith("?"):
+        return {}[0]
+    return sql.upper()
+"""
+
+
 @pytest.fixture(scope="module")
 def found(tmp_path_factory):
-    """Return a state directory with two crashes of one injected bug, and their job."""
+    """Return a state directory with two crashes of one subject, and their job."""
     home = open_home(tmp_path_factory.mktemp("home"))
-    (job,), _ = make_jobs(["resp:parse@+lost-sign"], discover(names=["resp"]), home, (), 1)
+    file = tmp_path_factory.mktemp("project") / "two_bugs.py"
+    file.write_text(PARSER)
+    (job,), _ = make_jobs([f"sql:total@{file}:normalize"], discover(names=["sql"]), home, (), 1)
     crashes = []
     with replay_cases.replaying(home, job) as replayer:
-        for data in (b":-5\r\n", b"*2\r\n$-1\r\n:-5\r\n"):
+        for data in (b"!", b"?"):
             seen = replay_cases.occurrence(job, replayer.run(data).failure, data, "run", 1.0)
             crashes.append(store.record(home, dataclasses.replace(seen, failed=1, tries=1))[0])
     return home, job, crashes
