@@ -121,7 +121,7 @@ def farm(tmp_path):
     return Farm(tmp_path / "home", folder)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_guide_works_as_it_is_written(farm):
     printed = ""
     for language, name, content in BLOCK.findall(GUIDE.read_text(encoding="utf-8")):
@@ -156,7 +156,6 @@ def test_a_name_that_fills_a_line_leaves_one_for_the_call_and_its_answer(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_misfit_gets_five_lines_once_and_its_next_step_works(farm):
     """Each check of `path` tries its sample in a folder of its own."""
     module = "a_module_with_a_name_as_long_as_those_of_real_applications"
@@ -222,7 +221,6 @@ def findings_behind(farm, target, definition):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_bug_behind_an_adapter_that_only_forwards_keeps_its_line(farm):
     output = findings_behind(farm, "sql:literals", "(sql): return digests.hide(sql, dialect=None)")
     assert " at shop/digests.py:5: " in output

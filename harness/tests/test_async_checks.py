@@ -137,7 +137,7 @@ def test_each_kind_of_check_is_awaited_and_its_failure_is_confirmed(farm: Farm) 
     }
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_is_minimized_exported_and_covered(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The exported test fails with the subject's error."""
     farm.fuzz("run", "queue:read", "--executions", "3", "--jobs", "1")

@@ -90,11 +90,10 @@ def test_a_leak_fails_its_own_test_and_no_other(tmp_path):
     ("selection", "code", "lines"),
     [
         ("one", 0, ["FLAKY, find the cause: test_flaky[one]"]),
-        pytest.param(
+        (
             "one or broken",
             1,
             ["FAILED twice: test_broken", "FLAKY, find the cause: test_flaky[one]"],
-            marks=pytest.mark.core,
         ),
         ("flaky", 1, []),
         ("fast", 1, []),

@@ -66,6 +66,7 @@ class Project:
         return [line for line in done.stdout.splitlines() if line.split()[1:2] == ["fixed:"]]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     project = Project(tmp_path, name)
@@ -93,7 +94,6 @@ def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     assert after.returncode == 0, after.stdout
 
 
-@pytest.mark.core
 def test_the_contract_reaches_a_fresh_machine_through_the_corpus_remote(tmp_path):
     project = Project(tmp_path, "statement-id")
     project.run(0)
@@ -104,6 +104,7 @@ def test_the_contract_reaches_a_fresh_machine_through_the_corpus_remote(tmp_path
     assert "no longer provides id-after-command" in project.run(1)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("worse", [("header[3],", "0,"), ('"little"', '"big"')])
 def test_a_crash_alone_keeps_a_worse_bug_from_counting_as_its_fix(tmp_path, worse):
     project = Project(tmp_path, "reader", edit=("header[3],", "header[3] % 2,"))
@@ -123,6 +124,7 @@ def test_a_crash_alone_keeps_a_worse_bug_from_counting_as_its_fix(tmp_path, wors
     project.run(1)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "edit",
     [
@@ -137,6 +139,7 @@ def test_a_store_must_keep_its_answers(tmp_path, edit):
     assert "it no longer provides " in project.gate(1)
 
 
+@pytest.mark.nightly
 def test_a_new_signature_passes_and_is_reported(tmp_path):
     project = Project(tmp_path, "path")
     project.run(0)
@@ -151,6 +154,7 @@ def test_a_loader_that_accepts_no_module_is_not_tested(tmp_path):
     assert "rejected every valid input" in project.run(3)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "line", "condition", "limit"),
     [
@@ -177,6 +181,7 @@ def test_a_new_rejection_fails_the_gate_unless_declared(tmp_path, name, line, co
         project.gate(0)
 
 
+@pytest.mark.nightly
 def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     project = Project(tmp_path, "classifier", edit=('"select")', '"select") and ";" not in sql'))
     first = project.run(0, "-v")
@@ -206,6 +211,7 @@ def test_a_rule_that_judges_no_case_does_not_hold(tmp_path):
     assert project.verdicts()['ignores = ["list-length"]'] == "undecided"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -222,6 +228,7 @@ def test_the_features_of_a_machine_are_tried(tmp_path, name, expected):
     assert project.verdicts().items() >= expected.items()
 
 
+@pytest.mark.nightly
 def test_save_adds_what_holds_and_weakens_nothing(tmp_path):
     edit = ("    items = []", "    if size > 100:\n        raise Rejected\n    items = []")
     project = Project(tmp_path, "resp", "linear = false", edit=edit)
@@ -252,6 +259,7 @@ def test_save_adds_what_holds_and_weakens_nothing(tmp_path):
     assert project.settings.read_text() == saved
 
 
+@pytest.mark.nightly
 def test_a_saved_memory_limit_shows_a_store_that_miscounts(tmp_path):
     limited = """
     def __init__(self, max_bytes=10**9):
@@ -292,6 +300,7 @@ def test_save_adds_a_subject_with_the_options_of_its_selection(tmp_path):
     assert (entry["code"], entry["allow"]) == ("part:subject", ["KeyError"])
 
 
+@pytest.mark.nightly
 def test_a_kept_input_outlives_a_feature_that_it_does_not_need(tmp_path):
     project = Project(tmp_path, "classifier", "locks = true", "max-payload-bytes = 5000")
     project.run(1, "--executions", "1000")

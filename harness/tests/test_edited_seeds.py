@@ -41,7 +41,6 @@ func FuzzOpen(f *testing.F) {
 }
 
 
-@pytest.mark.core
 @pytest.mark.parametrize(
     ("files", "selection"),
     [

@@ -37,7 +37,7 @@ def project(tmp_path, source, statement, **variables):
     return Farm(tmp_path / "home", tmp_path, variables=variables)
 
 
-@pytest.mark.core_cases("segfault")
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("statement", "title"),
     [

@@ -162,7 +162,7 @@ def test_a_crash_stands_if_explaining_it_kills_the_process(tmp_path):
     assert record["example"]["failure"]["demonstration"]["rule"] == "contained"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_shows_the_changed_line_of_a_broken_sample(tmp_path):
     correct = RESOLVER.replace(BUG, FIX)
     farm = project_in(tmp_path, correct)

@@ -17,6 +17,7 @@ TEXTS = ("", 'a"\\\n\r\t\0001??/', "é\u200b\U000e0001\x7f", "(" * 200 + "1", "a
 DATA = (b"", bytes(range(256)), b"\xff1a", b"*1\r\n" * 100 + b":0", b"x" + b"\0" * 300)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("language", languages.LANGUAGES)
 def test_each_glue_builds_without_a_warning_and_lists_its_operations(tmp_path, language):
     farm = programs.empty_project(tmp_path, language)

@@ -71,7 +71,6 @@ def project(tmp_path, code, **variables):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_fuzzing_and_minimizing_use_only_what_a_custom_mutator_writes(tmp_path):
     farm = project(tmp_path, DOCUMENTS)
     done = farm.fuzz("run", "fuzz_x.py", *QUICK, "1500")

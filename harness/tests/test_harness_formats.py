@@ -103,8 +103,7 @@ def compile_c():
     subprocess.run(["clang", "-g", "-fsanitize=fuzzer,address", "load.c", "-o", "load"], check=True)
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_every_format_has_many_samples_which_are_the_same_in_each_process(farm):
     code = f"""import hashlib, {formats.__name__} as formats
 for name in formats.FORMATS:
@@ -243,7 +242,7 @@ def test_a_generated_input_finds_a_crash_that_replays_and_leaves_no_file(farm, n
     assert rust_server.git(farm.project, "status", "--short") in ("", "?? fuzz/Cargo.lock\n")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_uses_the_setting_and_the_crash_id_does_not_depend_on_it(farm):
     compile_c()
     rust_server.commit(farm.project, "start")

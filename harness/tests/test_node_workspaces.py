@@ -63,6 +63,7 @@ def test_tsx_and_its_settings_are_found_in_the_folder_of_the_package(tmp_path):
     assert done.code == 0, done.stdout
 
 
+@pytest.mark.nightly
 def test_the_projects_linter_accepts_the_glue(tmp_path):
     farm = programs.with_registries(programs.empty_project(tmp_path, "javascript"))
     write(farm, {"package.json": {"devDependencies": {"standard": "17.1.2"}}})

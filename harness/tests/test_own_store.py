@@ -133,6 +133,7 @@ def test_a_shared_store_keeps_its_data_and_passes(farm: Farm, tmp_path_factory) 
     assert len(prefixes) >= 3, "each check has a prefix of its own"
 
 
+@pytest.mark.nightly
 def test_a_bug_of_the_store_is_found(farm: Farm) -> None:
     wrong = STORE.replace("self.number(key) + more", "self.number(key) - more")
     (farm.project / "mystore.py").write_text(wrong, encoding="utf-8")

@@ -77,7 +77,6 @@ def test_an_option_for_functions_points_to_the_setting(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_suggest_proposes_a_subject_until_it_is_written(farm):
     assert "fuzz run sql@edge:normalize" in farm.fuzz("suggest").stdout
     (farm.project / "edge/__init__.py").write_text(f"{DIGESTS}open('imported', 'w')\n")
@@ -185,7 +184,6 @@ def test_a_withdrawn_declaration_fixes_no_crash(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_an_outline_becomes_an_adapter(farm):
     configure(farm, re.search("sql = .*", farm.fuzz("new", "sql").stderr)[0])
     adapter = farm.project / "fuzz_targets/sql_adapter.py"

@@ -60,6 +60,7 @@ def run(farm, executions=10):
     return farm.fuzz("run", "kv:machine", "--executions", str(executions), "--jobs", "1")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", RUST_WAITS)
 def test_a_timed_wait_in_rust_ends(tmp_path, kind):
     farm = programs.project_of(tmp_path, programs.KV_IN_RUST)
@@ -75,6 +76,7 @@ def test_a_timed_wait_in_c_ends(tmp_path):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly
 def test_an_endless_wait_in_rust_is_a_hang(tmp_path):
     farm = programs.project_of(tmp_path, programs.KV_IN_RUST)
     waiting = "-> bool { while key == key { std::thread::park_timeout(Duration::from_secs(1)) }"
@@ -84,6 +86,7 @@ def test_an_endless_wait_in_rust_is_a_hang(tmp_path):
     assert (done.code, "hang in Store::delete" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_the_timers_of_tokio_follow_the_clock(tmp_path):
     farm = programs.with_registries(programs.empty_project(tmp_path, "rust"))
     tokio = '[dependencies]\ntokio = { version = "~1.47", features = ["rt", "time", "net"] }\n'

@@ -104,6 +104,7 @@ def test_many_threads_share_one_object(store, language):
         assert shared.get("a") == b"%d" % winner
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("language", languages.LANGUAGES)
 @pytest.mark.parametrize(
     ("target", "settings"), [("kv", "capacity = 8"), ("scheduler", "")], ids=["kv", "scheduler"]
@@ -138,6 +139,7 @@ def test_a_key_that_is_added_twice_is_shown_with_its_frequency(store, language):
     assert explanation.needs == ("a call during add",)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "edit",
     [
@@ -185,6 +187,7 @@ def test_a_replay_whose_threads_share_a_core_is_no_evidence_of_a_fix(store, monk
     assert caveats.observed == [(caveats.Kind.NO_SWITCHES, burst_check.NO_OVERLAP)]
 
 
+@pytest.mark.nightly
 def test_a_write_that_the_file_loses_shows_after_reopening(tmp_path):
     # Only the file loses jobs, because a scheduler that is open remembers them.
     edits = (
@@ -322,6 +325,7 @@ def test_code_that_is_no_model_gets_no_verdict(store, language, edit, reason):
     assert reason in remarks.drain()[1]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "edit",
     [

@@ -54,6 +54,7 @@ def test_a_store_may_return_a_nil_slice_for_a_missing_key(tmp_path):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_map_has_no_order_but_each_key_has_its_value(tmp_path):
     farm = programs.project_of(tmp_path, programs.RESP)
     source = farm.project / "keel.go"
@@ -145,6 +146,7 @@ def test_a_failure_in_a_dependency_that_the_glue_calls_is_named_after_that(tmp_p
     assert " at node_modules/keel/index.mjs:" in report
 
 
+@pytest.mark.nightly
 def test_typescript_runs_through_tsx_whose_pipe_hides_no_wrong_answer(tmp_path):
     farm = programs.with_registries(programs.empty_project(tmp_path, "javascript"))
     programs.shell(farm, "npm init --yes && npm install --save-dev --save-exact tsx@4.20.6")

@@ -56,6 +56,7 @@ def test_a_failed_build_stops_no_other_subject_and_fixes_no_crash(farm):
     assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
 
 
+@pytest.mark.nightly
 def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
     source = farm.project / "keel.c"
     replace(source, DIGITS, "")
@@ -70,6 +71,7 @@ def test_the_gate_builds_the_base_and_fails_only_for_a_new_bug(farm):
     assert (done.code, "overflow in check_order" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_the_gate_shows_a_changed_answer_in_the_language_of_the_program(farm):
     commit(farm)
     replace(farm.project / "keel.c", "'?'", "'_'")
@@ -78,6 +80,7 @@ def test_the_gate_shows_a_changed_answer_in_the_language_of_the_program(farm):
     assert (done.code, bool(re.search(changed, done.stdout))) == (0, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_the_gate_does_not_wait_for_each_repeat_of_a_hang(farm):
     replace(farm.project / "pyproject.toml", "command =", "call-seconds = 0.3\ncommand =")
     commit(farm)
@@ -87,6 +90,7 @@ def test_the_gate_does_not_wait_for_each_repeat_of_a_hang(farm):
     assert "many calls hang or fill the memory" in done.stdout
 
 
+@pytest.mark.nightly
 def test_the_gate_takes_the_contract_from_the_program_of_the_base(farm):
     commit(farm)
     rejection = 'if (strstr(sql.data, "LIMIT")) return fuzz_reject("a limit");\n    size_t size ='
@@ -112,6 +116,7 @@ def test_the_doctor_names_a_build_tool_that_is_missing(farm):
     assert (done.code, "clang-999" in done.stdout) == (3, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_the_change_that_adds_the_glue_does_not_fail_for_an_old_bug(tmp_path):
     farm = programs.empty_project(tmp_path, "c")
     (farm.project / "keel.c").write_text(LIBRARY.source.replace(DIGITS, ""))
@@ -121,6 +126,7 @@ def test_the_change_that_adds_the_glue_does_not_fail_for_an_old_bug(tmp_path):
     assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_bisect_builds_each_commit_even_one_that_is_older_than_the_glue(tmp_path):
     farm = programs.empty_project(tmp_path, "c")
     (farm.project / "keel.c").write_text(LIBRARY.source)
@@ -134,6 +140,7 @@ def test_bisect_builds_each_commit_even_one_that_is_older_than_the_glue(tmp_path
     assert (done.code, bad[:7] in done.stdout) == (0, True), done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_diff_shows_a_call_whose_result_has_changed(farm):
     commit(farm)
     replace(farm.project / "keel.c", "sql[end] = '?'", "sql[end] = '$'")
@@ -145,6 +152,7 @@ def test_diff_shows_a_call_whose_result_has_changed(farm):
     assert (done.code, done.stdout, "has no pytest test" in done.stderr) == (2, "", True)
 
 
+@pytest.mark.nightly
 def test_diff_names_no_class_of_ours_and_keeps_what_was_accepted_under_one(farm):
     commit(farm)
     replace(farm.project / "keel.c", "// further calls", "check_order(sql, size);")
@@ -197,7 +205,6 @@ def scripted(tmp_path, *, greeting="fuzzfarm 2 python normalize", reply="''", af
     return Farm(tmp_path / "home", tmp_path)
 
 
-@pytest.mark.core_cases("late")
 @pytest.mark.parametrize(
     ("options", "message"),
     [

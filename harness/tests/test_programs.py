@@ -39,6 +39,7 @@ def session_of(farm):
     return [step["code"] for step in record["example"]["failure"]["demonstration"]["session"]]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
 def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fix(
     tmp_path, library
@@ -154,6 +155,7 @@ def test_each_target_passes_correct_code_and_shows_a_fault_as_calls(tmp_path, na
     assert any(shown in report for report in reports), reports
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("library", "removal"),
     [
@@ -197,6 +199,7 @@ def test_a_node_that_declares_a_secret_has_to_check_it(tmp_path):
     assert any("stranger" in report for report in found(farm, "gossip"))
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("library", programs.STORES, ids=by_language)
 def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
     farm = programs.project_of(tmp_path, library)
@@ -209,6 +212,7 @@ def test_code_that_reads_the_real_clock_runs_in_virtual_time(tmp_path, library):
     assert programs.run_pasted(farm, library, session_of(farm)).returncode == 0
 
 
+@pytest.mark.nightly
 def test_the_calls_before_the_crash_of_an_object_are_reduced(tmp_path):
     farm = programs.project_of(tmp_path, programs.KV_IN_RUST)
     check = "assert!(self.0.remove(key).is_none() || was_there);"
@@ -222,6 +226,7 @@ def test_the_calls_before_the_crash_of_an_object_are_reduced(tmp_path):
     )
 
 
+@pytest.mark.nightly
 def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_path):
     farm = programs.project_of(tmp_path, programs.RESP)
     assert farm.fuzz("run", "resp", "--save", "--executions", "20", *ONE_JOB).code == 0
@@ -245,6 +250,7 @@ def test_an_instrumented_program_guides_the_search(tmp_path):
     assert 'FUZZ_DATA("zebrafinches' in report
 
 
+@pytest.mark.nightly
 def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
     seed = "SELECT zebrafinches FROM aviaries"

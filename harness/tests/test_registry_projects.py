@@ -142,6 +142,7 @@ export async function next(expression: string, after: Milliseconds): Promise<Mil
 )
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("project", [RUST, GO, TYPESCRIPT], ids=lambda each: each.library.language)
 def test_the_gate_passes_a_harmless_upgrade_and_fails_for_a_bad_one(tmp_path, project):
     library = project.library

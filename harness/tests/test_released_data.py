@@ -59,8 +59,7 @@ def test_the_ids_of_one_raise_become_aliases_of_one_crash(tmp_path):
     assert {open_crash_of(farm, old).id for old in before} == {now.id}
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_saved_contract_of_a_store_still_applies(tmp_path):
     farm = farm_of(tmp_path, "0.3-python")
     before = stored(farm, "machine")

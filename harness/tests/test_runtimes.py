@@ -41,7 +41,7 @@ def farm(tmp_path):
     return farm
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_runtime_passes_until_it_loses_its_memory_limit(farm):
     done = farm.fuzz("run", "functions:machine", *SHORT, "10")
     assert done.code == 0, done.stdout + done.stderr

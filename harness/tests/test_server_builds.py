@@ -72,6 +72,7 @@ def builds(farm):
     return own, len(folders) - own
 
 
+@pytest.mark.nightly
 def test_the_gate_bisect_and_verify_test_the_current_source(farm):
     good = commit(farm)
     replace(farm.project / "handle.c", CORRECT, WRONG)
@@ -89,6 +90,7 @@ def test_the_gate_bisect_and_verify_test_the_current_source(farm):
     assert farm.triage("verify", crash).code == 0
 
 
+@pytest.mark.nightly
 def test_a_second_gate_finds_an_old_bug_in_the_kept_server_and_its_library(farm):
     replace(farm.project / "handle.c", CORRECT, WRONG)
     commit(farm)
@@ -99,6 +101,7 @@ def test_a_second_gate_finds_an_old_bug_in_the_kept_server_and_its_library(farm)
     assert builds(farm) == (2, 1)
 
 
+@pytest.mark.nightly
 def test_the_change_that_adds_the_setting_does_not_fail_for_an_old_bug(farm):
     replace(farm.project / "handle.c", CORRECT, WRONG)
     (farm.project / "pyproject.toml").write_text(ENTRY)
@@ -185,6 +188,7 @@ int main(int count, char **words) {
 """
 
 
+@pytest.mark.nightly
 def test_the_gate_builds_both_versions_of_a_cluster_whose_node_crashes(farm):
     programs.require("redis-server")
     (farm.project / "server.c").write_text(NODE)

@@ -84,7 +84,7 @@ def test_each_report_is_a_crash_that_follows_the_code(shop):
         assert store.load(open_home(shop.home), crash.id).state == state
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_late_death_is_blamed_on_its_input_and_minimized(shop):
     crash = found(shop, b"hello later you", executions=400)["unnamed"]
     assert crash.title == "unnamed exit 4 in the server: journal _ is corrupt"

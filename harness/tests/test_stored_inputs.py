@@ -62,7 +62,6 @@ def with_other_decisions(content, choices):
     return values + marker + base64.b64encode(choices_to_bytes(choices))
 
 
-@pytest.mark.core_cases("ranges")
 @pytest.mark.parametrize(("kit", "crash"), [("ranges", RANGES), ("quota", QUOTA)], ids=NARROWED)
 def test_a_converted_crash_fails_whatever_its_kit_generates(farm, kit, crash):
     assert all(witness.meaning for witness in verified(farm, crash).witnesses)

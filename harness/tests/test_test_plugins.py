@@ -47,7 +47,7 @@ def test_a_seed_gives_the_same_examples_whatever_else_is_imported(tmp_path):
     assert examples[0] == examples[1]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_all_tests_are_collected_without_the_functions_for_affinity(tmp_path):
     """macOS lacks them."""
     remove = "vars(os).pop('sched_getaffinity', 0), vars(os).pop('sched_setaffinity', 0)"

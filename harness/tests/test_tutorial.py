@@ -147,8 +147,7 @@ def test_the_readme_puts_a_python_parser_and_a_rust_parser_under_the_gate(tmp_pa
     assert "fuzz_resp.parse: " in done.stdout
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
     crashes = follow_tutorial(tmp_path)
     assert [crash["state"] for crash in crashes] == ["fixed"] * 3

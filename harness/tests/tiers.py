@@ -20,17 +20,22 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Add the cases that `core_cases` names to the core, and reject a name without a case."""
+    """Add the cases that `core_cases` and `nightly_cases` name to those tiers."""
+    for tier in ("core", "nightly"):
+        _mark_cases(config, items, tier)
+
+
+def _mark_cases(config: pytest.Config, items: list[pytest.Item], tier: str) -> None:
     named, found = {}, collections.defaultdict(set)
     for item in items:
-        if marker := item.get_closest_marker("core_cases"):
+        if marker := item.get_closest_marker(f"{tier}_cases"):
             test = item.nodeid.partition("[")[0]
             named[test] = set(marker.args)
             found[test].add(item.callspec.id)
             if item.callspec.id in marker.args:
-                item.add_marker(pytest.mark.core)
+                item.add_marker(tier)
     if any("[" in name for name in config.args):  # the other cases have not been collected
         return
     for test, cases in named.items():
         if unknown := cases - found[test]:
-            raise pytest.UsageError(f"{test} has no case {min(unknown)}: correct its `core_cases`")
+            raise pytest.UsageError(f"{test} has no case {min(unknown)}: correct `{tier}_cases`")

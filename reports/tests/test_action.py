@@ -119,7 +119,7 @@ if "IMPORTED" in os.environ:
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_one_artifact_is_published_without_running_the_project(project, tmp_path) -> None:
     for name in ("fuzz_targets/__init__.py", "venv.py", "sitecustomize.py"):
         (project / name).write_text(TRIPWIRE, encoding="utf-8")

@@ -17,7 +17,7 @@ jobs:
 PRICES = "def cents(text: str) -> int:\n    return 1 if text == 'confidential' else 0\n"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_second_night_reuses_the_code_of_the_first(tmp_path):
     pytest.importorskip("atheris")
     project = tmp_path / "prices"

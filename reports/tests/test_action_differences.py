@@ -34,6 +34,7 @@ def comment(hub, folder, page, differences="true"):
     return start(folder, folder, None, "comment", **inputs, **access).wait()
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("diff", "code"), [pytest.param("report", "0", marks=pytest.mark.nightly), ("differences", "1")]
 )
@@ -43,7 +44,7 @@ def test_the_summary_has_the_differences(tmp_path, diff, code):
     assert (step.outputs["code"], step.outputs["differences"]) == (code, "true")
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_possible_security_bug_stays_out_of_everything_public(tmp_path):
     deadly = 'len(ctypes.string_at(0) if text == "kaboom7" else text)'
     step = checked(tmp_path, {"len(text)": deadly}, diff="crashes", diff_minutes="10s")

@@ -45,7 +45,7 @@ def prepare(
     return environment.prepare(read(variables), variables, SelectedCode())
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "name",
     [pytest.param(name, marks=[pytest.mark.nightly] * (name not in QUICK)) for name in LAYOUTS],
@@ -62,6 +62,7 @@ def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.nightly_cases("poetry")
 @pytest.mark.parametrize(
     "name",
     [
@@ -137,8 +138,7 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
     assert (step.outputs["code"], line.startswith("::error::"), cause in line) == (code, True, True)
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.Path) -> None:
     key = str(pyrage.x25519.Identity.generate().to_public())
     inputs = {"select": "sql:total@sqlglot --executions 20", "public-key": key}

@@ -60,7 +60,7 @@ jobs:
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_second_job_on_a_pull_request_does_not_build_the_base(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
     log = tmp_path / "builds"

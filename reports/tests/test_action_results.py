@@ -75,7 +75,7 @@ def test_a_crash_that_occurs_once_is_minimized(hunt, tmp_path):
         assert ("fuzz replay" in text, str(hunt.folder) in text) == (True, False)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
     source = WORDS.replace("    return", '    if data[:4] == b"many":\n        1 / 0\n    return')
     project = write_project(tmp_path / "words", FILES | {"words.py": source})
@@ -84,7 +84,7 @@ def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
     assert {crash.data for crash in artifacts.crashes(step.farm)} == {b"wrong", b"many"}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
     inputs = read({"RUNNER_TEMP": str(tmp_path)})
     home = open_home(inputs.home)
@@ -123,7 +123,7 @@ def test_a_private_crash_is_not_minimized_in_public(words, tmp_path):
     assert withheld.read_text() == FILES["fuzz_targets/word/corpus/seeds/long"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_fixed_hang_is_verified(tmp_path):
     hangs = WORDS.replace('raise ValueError("an ordinary bug")', "while True: pass")
     files = {
@@ -139,7 +139,7 @@ def test_a_fixed_hang_is_verified(tmp_path):
     assert (crash.kind, crash.state) == ("hang", "fixed")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_gate_uploads_its_crash_and_passes_without_its_corpus(tmp_path):
     project = write_project(tmp_path / "words", FILES)
     inputs = ONLY_SEEDS | {"select": "word --executions 20", "mode": "gate", "earlier": "yes"}
@@ -185,7 +185,7 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
 
 
 @pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.core_cases("True-main-1", "True-fix-0")
 @pytest.mark.parametrize(
     ("is_private", "branch", "issues"), [(True, "main", 1), (False, "main", 0), (True, "fix", 0)]
 )
@@ -205,7 +205,7 @@ def test_a_security_bug_is_filed_only_in_private(
     assert (step.outputs["code"], len(server.issues)) == ("0", issues)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
     def publish(name, after=None, **inputs):
         upload(hunt, tmp_path / name / "fuzzfarm" / "arrived" / "fuzzfarm-word")
@@ -224,7 +224,6 @@ def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_job_that_left_the_matrix_differs_from_one_that_did_not_report(words, hunt, tmp_path):
     crash = store.of(occurrence())
     text = f"{markers.owner(crash.id)}\n- run: https://a/b/c/actions/runs/1\n"
@@ -239,7 +238,7 @@ def test_a_job_that_left_the_matrix_differs_from_one_that_did_not_report(words, 
             assert f"{action:<8}  {crash.id}  #1" in step.log
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hunt, tmp_path):
     def verdict(step):
         states = [crash.state for crash in artifacts.crashes(step.wait().farm)]

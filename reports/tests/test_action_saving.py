@@ -91,7 +91,7 @@ def stored(remote: pathlib.Path, scratch: pathlib.Path) -> set:
     return inputs(home)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_inputs_that_a_bucket_rejects_are_uploaded_by_the_next_run(project, tmp_path) -> None:
     with rejecting_bucket(400, "<Code>ExpiredToken</Code>") as url:
         bucket = {"corpus": "s3://corpora/all", "AWS_ENDPOINT_URL": url, **ACCESS_KEY}
@@ -107,7 +107,7 @@ def test_inputs_that_a_bucket_rejects_are_uploaded_by_the_next_run(project, tmp_
     assert not (second.kept / "corpus").exists()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_pull_request_without_credentials_starts_from_the_seeds(project, tmp_path) -> None:
     bucket = {"corpus": "s3://corpora/all", **dict.fromkeys(LOGIN, "")}
     select = "word --executions 50"

@@ -50,7 +50,7 @@ def test_a_failing_program_fails_the_step_instead_of_changing_a_name(job, progra
     assert (job.failed, outputs["names"]) == (True, {})
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_script_installs_fuzzfarm_and_reports_a_release_without_a_package(job):
     steps = [step for step in STEPS if step.get("id") in ("names", "farm")]
     job.steps(steps, {"mode": "plan", "select": "resp", "corpus": "none"}, ROOT)

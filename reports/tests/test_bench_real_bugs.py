@@ -117,7 +117,7 @@ def test_red_upgrades_are_counted_by_verdict() -> None:
     assert total == "| **all** | 3 | 1 | 1 | 1 | 4 | 30 | 7 |"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_real_bug_is_confirmed_and_noticed_by_the_gate(
     farm: Farm, tmp_path: pathlib.Path
 ) -> None:

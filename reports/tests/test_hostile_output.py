@@ -138,7 +138,6 @@ def test_the_live_view_has_only_its_own_escape_sequences(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_crashes_replay_and_minimize_as_the_same_crashes(
     command: Command, ids: dict[str, str]
 ) -> None:

@@ -162,7 +162,6 @@ def test_a_nightly_run_is_executed_and_reported(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_scaled_job_is_listed_and_stops_at_its_plateau(project, tmp_path) -> None:
     with (project / "pyproject.toml").open("a") as file:
         file.write("\n[tool.fuzzfarm.nightly]\nminutes = 300\nplateau_minutes = 1\n")

@@ -227,7 +227,6 @@ def ask(port, method="GET", path="/", **headers):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_page_is_served_live(browser, home, tmp_path):
     metrics = free_port()
     homes.run(home, 0)

@@ -146,13 +146,12 @@ def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) ->
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
     assert "coverage was not measured" in night.log
     assert not (night.farm / "reports" / "lcov.info").exists()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_coverage_is_published_without_private_crashes(project, tmp_path) -> None:
     step = start(project, tmp_path, select="image:measure --executions 20", coverage="true").wait()
     assert "SF:images.py" in (step.farm / "reports" / "lcov.info").read_text()
@@ -227,8 +226,7 @@ def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     assert not list(later.farm.rglob("*.age"))
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_crashing_inputs_are_removed_from_a_corpus_remote(readable, project, tmp_path) -> None:
     remote = shutil.copytree(readable.kept / "corpus", tmp_path / "remote")
     assert leaks(files(remote), SEGV_INPUT)
@@ -273,7 +271,7 @@ def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     assert (gate.kept / "private" / f"{private_ids(night)['serve']}.tar.age").exists()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path) -> None:
     project = write_project(tmp_path / "project", SOURCES)
     (project / "images.py").write_text(f"{IMAGES}# changed\n")
@@ -321,7 +319,7 @@ def test_numbers(number):
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("has_public_bug", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path, has_public_bug):
     select = "tests/test_names.py" + ("" if has_public_bug else "::test_names")

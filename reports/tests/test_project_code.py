@@ -53,7 +53,6 @@ def events(done, kind):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     suggested = json.loads(farm.fuzz("suggest", "--write", "--json").stdout)
     assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse --isolated"]

@@ -74,7 +74,8 @@ def found_in(project: pathlib.Path, name: str, files: dict[str, str]) -> str:
     return re.findall(r"crash-\w{12}", output)[0]
 
 
-@pytest.mark.core
+@pytest.mark.core_cases("set-later")
+@pytest.mark.nightly_cases("server")
 @pytest.mark.parametrize(
     "name",
     [
@@ -95,7 +96,6 @@ def test_no_command_shows_or_stores_the_secret(tmp_path, name):
     assert leaking_files(home) == []
 
 
-@pytest.mark.core
 def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeypatch):
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     masked = found_in(tmp_path / "project", "", function(at_import=SET))

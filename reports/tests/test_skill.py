@@ -83,8 +83,7 @@ def find_the_bug(agent):
     return finding["id"]
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_json_and_exit_codes_lead_from_a_part_to_a_verified_fix(agent):
     crash = find_the_bug(agent)
     agent.run_next(crash=crash)

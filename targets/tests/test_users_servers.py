@@ -98,7 +98,7 @@ def checks(name: str, target, server: str) -> list[str]:
     return [f"{name}:{check}@{server}" for check in usable]
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 @pytest.mark.parametrize("executions", [12, pytest.param(80, marks=pytest.mark.nightly)])
 def test_all_checks_and_suites_keep_the_data(tmp_path, cache, database, executions: int) -> None:
     entry, password, tables = database

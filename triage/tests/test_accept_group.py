@@ -70,8 +70,7 @@ def night(farm, seed):
     return done.code, {event["title"].split()[0]: event for event in found}
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_only_another_bug_fails_a_later_night(tmp_path):
     project = tmp_path / "project"
     (project / "seeds").mkdir(parents=True)

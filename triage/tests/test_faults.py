@@ -79,7 +79,6 @@ def rows(done: Done) -> dict[str, dict[str, object]]:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
     """The detectable bug is found with a small input. The undetectable one causes exit code 1."""
     done = farm.fuzz("faults", "lengths", "--executions", "20000", "--json")

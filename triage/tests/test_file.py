@@ -283,7 +283,7 @@ BORDERS = [
 
 
 @pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.core_cases("path escape", "unknown target", "unknown check")
 @pytest.mark.parametrize(("changes", "why"), BORDERS)
 def test_a_security_bug_is_written_to_a_file_only(
     desk: Desk, changes: dict[str, Any], why: str
@@ -310,7 +310,6 @@ def test_a_security_bug_is_written_to_a_file_only(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
     """The process was killed from outside, or exited with its own code."""
     for bug, cause in enumerate(("SIGKILL", "exit 3")):

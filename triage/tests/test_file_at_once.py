@@ -184,7 +184,7 @@ def test_processes_of_one_machine_file_each_bug_once(tmp_path: pathlib.Path) -> 
         first_night(night)
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_machines_that_race_leave_one_issue_a_bug(tmp_path: pathlib.Path) -> None:
     """Without a shared lock, the lowest number wins and the others are closed as duplicates."""
     with nights(Case(3, 30, processes=3, homes=2, apart=True), tmp_path) as night:

@@ -239,7 +239,6 @@ def test_probable_evidence_does_not_bury_a_crash_in_a_rejected_issue(desk):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_crash_that_an_older_version_listed_for_a_weak_clue_stays_listed(desk):
     first = member(desk.home, "get")
     desk.file()

@@ -24,7 +24,6 @@ def closed_and_locked(desk, *names):
     return crashes
 
 
-@pytest.mark.core
 @pytest.mark.parametrize("names", [["get"], ["get", "hget"]])
 def test_a_bug_that_returns_gets_a_new_issue_each_time(desk, other, names):
     crash = closed_and_locked(desk, *names)[-1]

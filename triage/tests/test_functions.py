@@ -36,7 +36,6 @@ def test_an_exported_call_fails_until_the_input_is_rejected(tmp_path: pathlib.Pa
     assert test() == ""
 
 
-@pytest.mark.core
 def test_a_round_trip_keeps_its_oracle_in_all_commands(tmp_path: pathlib.Path) -> None:
     code = READ.format("pass") + WRITE
     farm = project_with(tmp_path, code.format("value.upper()"))

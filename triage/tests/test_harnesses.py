@@ -181,7 +181,6 @@ def test_another_version_keeps_the_options_of_a_crash(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_git_bisection_runs_the_current_harness_on_each_revision(farm: Farm) -> None:
     crash = imported(farm)
     shutil.rmtree(farm.project / "fuzz")

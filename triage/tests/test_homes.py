@@ -124,7 +124,6 @@ def made(several: Sequence[Machine]) -> Iterator[tuple[Path, list[Home]]]:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(
     st.lists(machines, min_size=3, max_size=3),
@@ -144,7 +143,6 @@ def test_any_order_any_number_of_times(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=3, max_size=3))
 def test_importing_is_associative(several: list[Machine]) -> None:

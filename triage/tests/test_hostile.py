@@ -134,7 +134,34 @@ def damaged(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str
     }
 
 
-@pytest.mark.core
+@pytest.mark.core_cases(
+    "cut off",
+    "empty",
+    "binary",
+    "a list",
+    "null",
+    "deep",
+    "deep objects",
+    "huge",
+    "huge integer",
+    "another format",
+    "newer",
+    "wrong types",
+    "no runs",
+    "endless count",
+    "not a time",
+    "never",
+    "surrogates",
+    "terminal",
+    "another id",
+    "gone",
+    "loop",
+    "pipe",
+    "input gone",
+    "input changed",
+    "input huge",
+    "input a pipe",
+)
 @pytest.mark.parametrize("how", DAMAGE)
 def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> None:
     """A subcommand that is given the crash reports the damage, does nothing and exits with code 2.

@@ -88,7 +88,6 @@ def _put(record: Any, way: tuple[Any, ...], rng: random.Random) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @pytest.mark.parametrize("count", [4, pytest.param(80, marks=pytest.mark.nightly)])
 def test_no_value_breaks_a_subcommand(tmp_path: Path, count: int) -> None:
     """For any `crash.json`, no subcommand crashes, prints invalid JSON or prints raw text."""

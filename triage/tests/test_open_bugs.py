@@ -100,7 +100,6 @@ def test_exported_marks_tolerate_only_their_crashes_until_the_fix(tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_mark_without_a_crash_means_what_it_means_to_pytest(tmp_path):
     farm = farm_with(tmp_path, MARKED_BY_HAND)
     done = farm.fuzz(*RUN)

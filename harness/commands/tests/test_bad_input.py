@@ -73,7 +73,41 @@ def results(shared: Farm) -> dict[tuple[str, ...], Done]:
     return dict(zip(map(tuple, commands), ended, strict=True))
 
 
-@pytest.mark.core
+@pytest.mark.core_cases(
+    "run nothing-like-it",
+    "run canary:sign",
+    "run canary@referense",
+    "run canary:",
+    "run @reference",
+    "run ",
+    "run resp@redis-py=5",
+    "run resp@redis-py==x",
+    "run resp@redis-py==",
+    "run clean@own==1.0",
+    "run resp@tcp://example.org:6379",
+    "run resp@tcp://localhost",
+    "run clean --minutes 0",
+    "run clean --minutes -1",
+    "run clean --minutes nan",
+    "run clean --minutes inf",
+    "run clean --seconds 0.1",
+    "run clean --minutes 1s",
+    "run clean --minutes 1 --seconds 5",
+    "run clean --jobs 0",
+    "run clean --jobs -3",
+    "run clean --seeds /proc/version",
+    "run clean --seeds absent",
+    "run clean --home /proc/x",
+    "run clean --home /proc/version/x",
+    "run clean --with not a requirement!",
+    "run clean --with x @ https://example.org/x.whl",
+    "replay crash-absent",
+    "replay pyproject.toml",
+    "replay examples",
+    "replay pyproject.toml canari",
+    "replay pyproject.toml resp",
+    "replay pyproject.toml clean --times 0",
+)
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),
     MISTAKES,

@@ -156,7 +156,6 @@ def selections(entries):
     return [f"{entry['target']}@{entry['code']}" for entry in entries]
 
 
-@pytest.mark.core
 def test_parts_with_unusual_names_are_found_for_all_eight_targets(tmp_path):
     record = suggested(project(tmp_path, {**PARTS, "others.py": LOOKALIKES}))
     assert sorted(selections(record["subjects"])) == [
@@ -173,6 +172,7 @@ def test_parts_with_unusual_names_are_found_for_all_eight_targets(tmp_path):
     assert record["near_misses"] == []
 
 
+@pytest.mark.nightly
 def test_guessed_methods_work_in_the_command_and_in_the_settings(tmp_path):
     farm = project(tmp_path, {"keeping.py": STORE})
     (subject,) = suggested(farm)["subjects"]

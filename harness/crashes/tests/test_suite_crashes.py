@@ -124,7 +124,6 @@ def test_an_export_points_at_the_project(home: Home) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_each_misuse_is_a_crash_that_the_old_ruling_accepts(ran: tuple[Farm, Done]) -> None:
     """The state machine and a test reach one of them, which stays one crash."""
     farm, _ = ran

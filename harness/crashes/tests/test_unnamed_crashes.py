@@ -74,8 +74,7 @@ def test_a_sample_shows_no_secret(monkeypatch):
     assert kept == (Sample(b"a", "bad ***"),)
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 @pytest.mark.parametrize("command", ["verify", pytest.param("run", marks=pytest.mark.nightly)])
 def test_an_unnamed_crash_is_fixed_only_when_all_its_samples_pass(tmp_path, command):
     farm = Farm(tmp_path / "home", tmp_path)

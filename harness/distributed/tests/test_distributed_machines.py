@@ -106,6 +106,7 @@ def interrupt(rig, code=130):
     return ends_with_summary(rig, code)
 
 
+@pytest.mark.nightly
 def test_three_nodes_look_like_one_run(rig, tmp_path):
     outdated = add_old_node(rig, tmp_path)
     nodes = fuzzing(rig, "first", "second", "third")
@@ -193,6 +194,7 @@ def test_a_finite_job_moves_to_another_node(rig):
     interrupt(rig)
 
 
+@pytest.mark.nightly
 def test_a_node_that_joins_is_used(rig):
     (first,) = fuzzing(rig, "first")
     finds(rig, first, KEYS[0])
@@ -211,7 +213,6 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
     print(f"ended after {ends_with_summary(rig, 3).wall_s:.1f} s")
 
 
-@pytest.mark.core
 @pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
 @pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_without_the_scheduler(rig, failure):
@@ -325,7 +326,7 @@ def test_check_lists_the_nodes_and_what_they_can_run(rig, tmp_path):
     assert nodes["equipped"]["can_run"] == ["plain:read@own", "tool:read@own"]
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_nightly_runs_on_the_cluster_until_its_plateau(rig):
     with (rig.farm.project / "pyproject.toml").open("a") as settings:
         settings.write(

@@ -323,7 +323,6 @@ def test_a_node_reports_that_it_does_not_confine(new_node, monkeypatch):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_suite_cannot_be_paused_so_it_is_ended_and_starts_again(new_node):
     node, suite = new_node("gossip:stress@reference", "many0"), "gossip:stress@reference"
     node.work_until({suite: 1}, lambda: node.said("JobReady"))

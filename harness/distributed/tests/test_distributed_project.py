@@ -308,7 +308,6 @@ def test_a_named_environment_imports_the_workspace(project, node):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_cached_environment_imports_the_new_workspace(project, node):
     settings = PACKAGE.format(json.dumps(pinned("iniconfig")))
     write(project, {"pyproject.toml": settings, "src/shop/__init__.py": ""})
@@ -378,7 +377,6 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_cluster_check_lists_nodes_and_jobs(project):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})

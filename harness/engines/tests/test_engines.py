@@ -176,7 +176,7 @@ def test_the_guard_allows_other_uses_of_names(source):
     assert name_tests.lines_in(source) == []
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_only_engines_and_front_ends_test_names():
     assert name_tests.counts() == {
         # These four mean the installed distribution atheris, and not the engine.

@@ -58,7 +58,6 @@ FILES = {
 }
 
 
-@pytest.mark.core_cases("web:app-variables5")
 @pytest.mark.parametrize(
     ("selection", "variables"),
     [

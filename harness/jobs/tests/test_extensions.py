@@ -152,7 +152,7 @@ def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
     assert "heap-buffer-overflow in copy_name: WRITE of size 9" in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     """It does not slip to the shorter crashes, and does not count as fixed without a sanitizer."""
     name = harness(farm, "records.run(data[:1].replace(b'h', b'').replace(b'f', b'') + data[1:])")
@@ -174,7 +174,6 @@ def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -273,7 +272,6 @@ def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_release_is_located_by_its_package_and_file(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -292,7 +290,7 @@ def test_a_release_is_located_by_its_package_and_file(
     assert " records/records.c:" in farm.fuzz("run", only_seeds(farm, b"n"), "-runs=0").stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("leaks", [pytest.param(False, marks=pytest.mark.nightly), True])
 def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
     """The freed memory that the sanitizer holds back is no leak."""
@@ -328,7 +326,7 @@ def test_a_harness_keeps_its_own_crossover(farm: Farm) -> None:
     assert "SEGV in read_null" in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     """An ordinary build of the bad revision would pass. The builds download setuptools."""
     farm.variables.update(download_settings(), UV_NO_BUILD_ISOLATION="0")

@@ -103,6 +103,7 @@ def test_another_version_keeps_its_native_thread_after_a_death():
         other.close()
 
 
+@pytest.mark.nightly
 @pytest.mark.skipif(sys.platform != "linux", reason="templates need Linux")
 def test_a_command_imports_the_code_of_its_workers_once(tmp_path):
     project, starts = tmp_path / "project", tmp_path / "starts"

@@ -81,7 +81,7 @@ def executions(farm):
     return {event["job"].partition("://")[2]: event["executions"] for event in finished}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_files_share_one_collection_and_keep_their_jobs_and_crash_ids(tmp_path):
     files = {f"tests/test_total_{number}.py": PASSES for number in range(3)}
     failing = {"tests/test_share.py": FAILS, "other/test_library.py": FAILS_IN_LIBRARY}

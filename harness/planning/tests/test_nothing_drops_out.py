@@ -166,7 +166,7 @@ def test_a_target_that_cannot_be_loaded_is_owed_unless_the_base_has_it_too(farm)
     assert (done.code, "renamed_helper" in done.stdout) == (3, True)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     crash, _ = keep(farm, "fuzz/fuzz_pairs.py")
     (corpus,) = farm.home.glob("corpus/pyharness/atheris-*")
@@ -183,7 +183,7 @@ def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     assert (done.code, "earlier name" in done.stderr) == (1, False)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_accepted_crash_stays_accepted_after_its_function_is_renamed_and_moved(farm):
     shutil.rmtree(farm.project / "fuzz")
     add_settings(farm, FUNCTION.format("pairs:parse"))
@@ -209,7 +209,6 @@ def test_regression_inputs_that_nothing_replays_give_no_verdict(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     shutil.rmtree(farm.project / "fuzz")
     write(farm, "test_pairs.py", TEST)

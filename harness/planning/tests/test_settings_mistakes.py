@@ -135,7 +135,7 @@ def test_a_run_accounts_for_its_mistakes(farm, selections, names):
     assert "not tested: sql@site_q:gone: " in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_accounts_for_mistakes_that_the_base_has_too(farm):
     configure(farm, MISTAKES)
     git(farm.project, "init", "--initial-branch", "main")

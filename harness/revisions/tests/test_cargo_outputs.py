@@ -147,6 +147,7 @@ def test_a_dependency_that_is_compiled_again_stays_out_of_the_working_tree(proje
     assert project.of_base() == "base!"
 
 
+@pytest.mark.nightly
 def test_the_gate_does_not_compile_the_dependencies_of_a_cargo_fuzz_target(tmp_path):
     rust_server.require("cargo", "clang")
     server = rust_server.write(tmp_path / "server", ("header",))
@@ -160,6 +161,7 @@ def test_the_gate_does_not_compile_the_dependencies_of_a_cargo_fuzz_target(tmp_p
     assert (tmp_path / "engine/builds").read_text() == "built\n"
 
 
+@pytest.mark.nightly
 def test_the_program_of_a_crate_without_dependencies_is_kept_without_cargo_s_files(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
     programs.commit(farm)

@@ -86,6 +86,7 @@ def tarball(tree, release, source, name="tiny"):
     run(tree, "npm", "pack", str(folder))
 
 
+@pytest.mark.nightly
 def test_the_base_has_its_own_workspace_packages_and_versions(tree, manager):
     write(tree, workspace(manager, "2.1.2") | {"packages/digest/index.js": exporting("base")})
     install(tree, manager)
@@ -205,6 +206,7 @@ def gate(farm):
     return farm.fuzz("gate", "--base", "HEAD", "--jobs", "1", "--executions", "100")
 
 
+@pytest.mark.nightly
 def test_the_gate_fails_only_for_the_upgrade_that_brings_a_bug(farm):
     run(farm.project, "npm", "install", "--package-lock-only", "./tiny-2.0.0.tgz")
     done = gate(farm)
@@ -221,6 +223,7 @@ def test_the_gate_fails_only_for_the_upgrade_that_brings_a_bug(farm):
     assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done
 
 
+@pytest.mark.nightly
 def test_a_base_that_cannot_be_installed_excuses_no_bug(farm):
     run(farm.project, "npm", "install", "./tiny-2.0.0.tgz")
     programs.replace(farm.project / "package.json", "{", '{"scripts": {"prepare": "node no.js"},')
@@ -232,6 +235,7 @@ def test_a_base_that_cannot_be_installed_excuses_no_bug(farm):
     assert "`npm ci` for package-lock.json failed: Error: Cannot find module 'no.js'" in done.stderr
 
 
+@pytest.mark.nightly
 def test_bisect_finds_the_commit_with_the_upgrade(farm):
     run(farm.project, "npm", "install", "./tiny-2.0.0.tgz")
     upgrade = programs.commit(farm)

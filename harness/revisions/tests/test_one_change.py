@@ -186,7 +186,7 @@ def test_a_broken_import_fails_both_commands(tmp_path):
     assert 'errors="1"' in (tmp_path / "junit.xml").read_text()
 
 
-@integration
+@pytest.mark.nightly
 def test_a_crash_of_the_change_fails_the_gate_until_it_is_accepted(tmp_path):
     rare = "def rare(text: str):\n    if hash(text) == 5:\n        return 1\n"
     farm = repository(tmp_path, LAB | {"lab/script.py": FIRST, "test_laws.py": PROPERTY})
@@ -239,7 +239,7 @@ def app(environ, start_response):
 """
 
 
-@integration
+@pytest.mark.nightly
 def test_the_gate_tests_an_application_without_an_entry_or_names_it(tmp_path):
     pytest.importorskip("schemathesis")
     farm = repository(tmp_path, LAB | {"lab/main.py": APPLICATION})

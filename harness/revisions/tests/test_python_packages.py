@@ -200,7 +200,7 @@ def test_a_release_with_another_hash_is_rejected(shop, form):
         shop.of_base()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_pip_installs_the_base_if_it_has_installed_the_working_tree(shop, monkeypatch):
     run(shop.folder, sys.executable, "-m", "venv", "with-pip")
     monkeypatch.syspath_prepend(next(shop.folder.glob("with-pip/lib/*/site-packages")))
@@ -260,7 +260,7 @@ def test_the_base_gets_no_engine_of_its_own(shop):
     assert Installed([first]).versions == {"tiny": "1.0"}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(("before", "after", "code"), [("1.0", "2.0", 1), ("2.0", "2.1", 0)])
 def test_the_gate_fails_only_for_the_upgrade_that_brings_a_bug(shop, before, after, code):
     shop.upgrade("uv", before, after)
@@ -280,7 +280,7 @@ def test_the_base_lacks_a_package_that_the_change_has_added(shop, form):
         shop.of_base()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_fails_for_an_added_package_that_old_code_prefers(shop):
     optional = LIBRARY.replace("import tiny", "try: import tiny\nexcept ImportError: tiny = None")
     write(shop.tree, {"rows.py": optional.replace("(text)\n", "(text) if tiny else text[:1]\n")})

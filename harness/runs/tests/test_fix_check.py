@@ -60,6 +60,7 @@ def test_only_a_whole_fix_is_accepted(tmp_path, selection):
     assert (result["state"], result["incomplete"], result["searched"] > 0) == ("fixed", False, True)
 
 
+@pytest.mark.nightly
 def test_a_run_owes_a_crash_that_no_search_finds_and_replays_each_witness(tmp_path):
     farm = committed(tmp_path, FILES)
     names = ("voucher", "a longer voucher")

@@ -51,7 +51,7 @@ def check(farm, name, partial_fix, executions):
     assert_new(gate(farm, "--executions", executions), "an input that passes on the base")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_binary(tmp_path):
     require("clang")
     farm = committed(tmp_path, builds.C | {"src/parse.c": C})

@@ -102,7 +102,6 @@ def test_the_inputs_for_deleted_code_leave_after_several_runs(tmp_path):
     assert kept == [*[True] * (REDUNDANT_RUNS - 1), False]
 
 
-@pytest.mark.core
 def test_a_saturated_job_yields_its_cores(tmp_path):
     examples = {"old": Example(READER), "young": Example(READER)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))

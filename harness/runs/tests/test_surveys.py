@@ -52,6 +52,7 @@ def farm_with(tmp_path, source, **files):
     return Farm(tmp_path / "home", project, variables={"PYTHONPATH": path})
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("bug", ["_settings = None", "TriedCase = None"])
 def test_a_bug_of_ours_in_a_survey_is_a_traceback_and_loses_no_crash(tmp_path, bug):
     source = edited("kv", "+ by", "+ by + (by > 1)")
@@ -75,6 +76,7 @@ def test_a_bug_of_a_check_is_no_verdict_on_a_feature(monkeypatch):
     assert not trying.results
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("verdict", "times"), [("holds", "aware"), ("differs", "naive")])
 def test_the_saved_shape_is_that_of_the_confirmed_features(tmp_path, monkeypatch, verdict, times):
     monkeypatch.setattr(farms, "COMMAND", REFUTE_ZONES.replace("VERDICT", repr(verdict)))

@@ -128,6 +128,7 @@ def test_a_failure_after_a_blocked_start_is_neither_a_crash_nor_a_pass(project, 
     assert re.search(rf"AttributeError, .* at its start .*:{store[0]}; .* set connect = ", output)
 
 
+@pytest.mark.nightly
 def test_a_crash_that_needs_consent_is_not_fixed_without_it(project, store):
     variables = {"STORE_PORT": store[0], "OPERATIONS": "buggy_with_data"}
     done = project.command(*RUN, "--yes", **variables)

@@ -83,7 +83,7 @@ def attacked(request, tmp_path_factory):
     return mode, run, changed
 
 
-@pytest.mark.core
+@pytest.mark.core_cases("landlock")
 def test_attempts_in_python_are_blocked_and_reported_once(attacked):
     _, run, changed = attacked
     assert changed.isdisjoint(IN_PYTHON)
@@ -210,7 +210,7 @@ def test_connections_beyond_loopback_are_blocked_and_reported(tmp_path, mode):
     assert not run.of("CrashFound")
 
 
-@pytest.mark.core
+@pytest.mark.core_cases("--True")
 @pytest.mark.parametrize(
     ("declared", "settings", "allowed"),
     [("", "", True), (STRICT, "network = true", True), ("", "network = false", False)],

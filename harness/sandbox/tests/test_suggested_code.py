@@ -85,6 +85,7 @@ def test_a_suggested_command_reaches_no_server_whatever_the_settings_allow(farm,
     assert not is_reached(server)
 
 
+@pytest.mark.nightly
 def test_a_named_function_stays_isolated_in_triage_and_in_the_gate(farm, server, tmp_path):
     client = (tmp_path / "installed/client.py").read_text()
     write_client(tmp_path, "pass")
@@ -129,7 +130,7 @@ def test_a_harness_is_suggested_with_isolation(farm, server):
     assert not is_reached(server)
 
 
-@pytest.mark.core_cases("tcp")
+@pytest.mark.nightly
 @pytest.mark.parametrize("server", ["tcp", "unix", "child"], indirect=True)
 def test_a_named_function_reaches_a_server_only_with_the_advised_setting(farm, server):
     done = farm.fuzz("run", "rows:parse", *SHORT)

@@ -115,7 +115,7 @@ def follow(session: Session, steps: tuple[str, ...]) -> None:
         pytest.fail("\n".join(session.mismatches), pytrace=False)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_every_command_agrees_with_the_model_during_the_life_of_a_bug(
     tmp_path: pathlib.Path,
 ) -> None:
@@ -124,13 +124,13 @@ def test_every_command_agrees_with_the_model_during_the_life_of_a_bug(
     assert set(session.counts) >= COMMANDS
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", CHANGING_INPUTS)
 def test_verdicts_follow_the_failing_inputs(kind: Kind, tmp_path: pathlib.Path) -> None:
     follow(InputSession(tmp_path, kind), CHANGING_INPUTS[kind])
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("history", CHANGING_SUBJECTS)
 def test_a_subject_cannot_weaken_its_contract(history: str, tmp_path: pathlib.Path) -> None:
     follow(SubjectSession(tmp_path), CHANGING_SUBJECTS[history])

@@ -80,7 +80,6 @@ FURTHER = ("objects", "table of all inputs")
 """The leaks that combine an engine and a resource that the others cover."""
 
 
-@pytest.mark.core_cases("descriptors", "native")
 @pytest.mark.parametrize(
     "name",
     [pytest.param(name, marks=pytest.mark.nightly) if name in FURTHER else name for name in LEAKS],

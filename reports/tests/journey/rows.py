@@ -435,8 +435,8 @@ ROWS |= {
     f"portable-{name}": dataclasses.replace(ROWS[name], is_portable=True)
     for name in ("function", "class", "package", "harness", "hypothesis", "target", "built-in")
 }
-WHOLE_ROWS = {"function", "libfuzzer", "subject"}
-"""The rows of which CI runs every cell, and the commands that these suggest.
+ADVICE_ROWS = {"function", "libfuzzer"}
+"""CI runs the commands that these rows suggest, and parses those of the rest.
 
-For the others it only parses those commands. The nightly tier runs them for every row.
+The nightly tier runs them for every row.
 """

@@ -29,7 +29,7 @@ from fuzzfarm.reports.tests.journey.local_data import (
     careless_project,
 )
 from fuzzfarm.reports.tests.journey.project import Project
-from fuzzfarm.reports.tests.journey.rows import ROWS, WHOLE_ROWS
+from fuzzfarm.reports.tests.journey.rows import ADVICE_ROWS, ROWS
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.toolkit.case_files import decisions_in
@@ -44,8 +44,14 @@ def project(request, tmp_path_factory):
     if missing and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip(f"{', '.join(missing)} is not installed")
     is_nightly = "not nightly" not in request.config.option.markexpr
-    runs_advice = is_nightly or request.param in WHOLE_ROWS
+    runs_advice = is_nightly or request.param in ADVICE_ROWS
     return Project.create(row, tmp_path_factory.mktemp("journey"), runs_advice=runs_advice)
+
+
+@pytest.fixture(scope="module")
+def first_run(project):
+    """Return the run whose crash all later cells of the row use."""
+    return project.first_run
 
 
 @contextlib.contextmanager
@@ -107,15 +113,14 @@ def test_doctor(project):
     "harness",
     "hypothesis",
     "libfuzzer",
-    "machine",
     "package",
     "portable-package",
     "subject",
     "wire",
 )
-def test_bare_run(project):
+def test_bare_run(project, first_run):
     is_rejected(project, "bare_run", "fuzz run")
-    done = project.first_run
+    done = first_run
     assert f"{project.crash}  new, confirmed" in done.stdout
     assert project.row.title in done.stdout
     *_, total, advice = done.stdout.splitlines()
@@ -275,7 +280,6 @@ def test_reports(project):
         assert not re.search("not a valid event|did not finish|damaged", text)
 
 
-@pytest.mark.core_cases("subject")
 def test_gate(project):
     named = shlex.quote(project.row.selection) if "bare_run" in project.row.exceptions else ""
     command = f"fuzz gate {named} --base {project.good} --executions {project.row.executions}"
@@ -314,7 +318,6 @@ def published(project):
     return outputs | {str(path): str((pulled / path).read_bytes()) for path in inputs_in(pulled)}
 
 
-@pytest.mark.core_cases("subject")
 def test_local_data(project, tmp_path, request):
     name = request.node.callspec.id.removeprefix("portable-")
     selection = shlex.quote(project.row.selection)
@@ -368,7 +371,6 @@ def test_bisect(project):
     assert f"{project.bad[:12]} (Take the last field)" in found.splitlines()[0]
 
 
-@pytest.mark.core_cases("subject")
 def test_verify(project):
     command = f"triage verify {project.crash} --times 5"
     with fixed(project):

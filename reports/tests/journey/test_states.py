@@ -21,7 +21,7 @@ def codes_with(project, text):
     return [done.code for command, done in project.followed.items() if text in command]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_known_crashes_among_many_jobs(tmp_path):
     row = ROWS["function"]
     others = "".join(f"\n\ndef f{number}(text: str):\n    return text\n" for number in range(8))
@@ -44,7 +44,7 @@ def test_known_crashes_among_many_jobs(tmp_path):
     assert codes_with(project, "fuzz coverage pairs:value_of --allow IndexError") == [0]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_possible_bugs(tmp_path):
     row = ROWS["package"]
     files = row.files | {"pairs.py": PAIRS + WHOLE, "tests/test_whole.py": EXAMPLE}

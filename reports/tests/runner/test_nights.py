@@ -31,6 +31,7 @@ def read(run, name):
         return artifact.read(name).decode()
 
 
+@pytest.mark.nightly
 def test_an_issue_is_enough_to_fix_the_bug_and_then_closes(repository):
     repository.commit(PACKAGE)
     found = repository.run(NIGHTLY, "workflow_dispatch")
@@ -129,6 +130,7 @@ def test_a_memory_error_is_filed_or_keeps_failing(repository, is_private):
     assert len(Checkout(repository, first).import_artifacts(first, second)) == is_private
 
 
+@pytest.mark.nightly
 def test_the_crash_of_a_pull_request_can_be_replayed(repository):
     repository.commit(PACKAGE | FIX)
     failed = repository.pull_request(GATE, BUG)

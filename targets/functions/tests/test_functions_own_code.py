@@ -77,7 +77,7 @@ def test_a_bug_breaks_its_rule(monkeypatch, target, code, bug, rule):
     assert own_code.breaks(target, code, "", rule)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_exported_test_gives_the_verdict_of_a_replay(monkeypatch, tmp_path):
     bugs = []
     for target, code, bug, _ in BUGS:

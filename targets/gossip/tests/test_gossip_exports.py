@@ -98,6 +98,7 @@ def bug_of(found, node, name):
     return exports.Bug(name, findings.source_of(found), modules, {"$GOSSIP_BUG": name})
 
 
+@pytest.mark.nightly
 def test_the_bugs_of_the_samples(tmp_path, monkeypatch):
     bugs = []
     for node, declarations, name, steps, group in BUGS:
@@ -168,6 +169,7 @@ def injected_bug(name, subject, run):
     return exports.Bug(name, findings.source_of(found), modules, exports.planted(name))
 
 
+@pytest.mark.nightly
 def test_the_injected_bugs(tmp_path):
     bugs = []
     for name, keys in NEEDS.items():

@@ -15,6 +15,7 @@ def gate(project):
     return project.farm.fuzz("gate", "gossip", "--base", "HEAD", "--executions", "5", "--jobs", "1")
 
 
+@pytest.mark.nightly
 def test_nodes_that_no_longer_heal_fail(tmp_path):
     project = Project(tmp_path, "gossip", "restarts = false")
     project.edit(*GIVES_UP)
@@ -25,6 +26,7 @@ def test_nodes_that_no_longer_heal_fail(tmp_path):
     assert '>>> cluster.partition("a")' in done.stdout
 
 
+@pytest.mark.nightly
 def test_nodes_that_begin_to_heal_are_shown(tmp_path):
     project = Project(tmp_path, "gossip", "restarts = false", edit=GIVES_UP)
     project.edit()

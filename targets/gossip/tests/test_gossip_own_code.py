@@ -152,8 +152,7 @@ def test_a_failure_is_a_story_and_the_clock_is_real_afterwards(monkeypatch):
     assert time.time() >= before_s
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_crash_is_minimized_and_exported_as_a_test(tmp_path: pathlib.Path):
     project = tmp_path / "project"
     project.mkdir()

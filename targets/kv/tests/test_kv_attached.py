@@ -24,7 +24,6 @@ def begun(farm: Farm, selection: str, *budget: str) -> subprocess.Popen[str]:
     return process
 
 
-@pytest.mark.core
 @pytest.mark.parametrize(
     "number", [pytest.param(signal.SIGSTOP, marks=pytest.mark.nightly), signal.SIGKILL]
 )

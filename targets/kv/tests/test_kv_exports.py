@@ -129,7 +129,7 @@ def test_the_faults_of_the_reference(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_the_bugs_in_the_usual_operations(tmp_path):
     bugs = [
         exported(*subject, bug, switch(usual_stores, bug))

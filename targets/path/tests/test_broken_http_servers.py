@@ -120,7 +120,6 @@ def test_a_useless_response_gives_no_verdict(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_run_that_kills_its_server_exits_with_3(start, tmp_path) -> None:
     server, farm = start(http(deadly=b"%00")), Farm(tmp_path / "home", tmp_path)
     process = farm.start("run", f"path:contain@tcp://{server.address}", "--executions", "9000")

@@ -127,8 +127,7 @@ def test_launchers_are_valid_windows_executables(here: pathlib.Path) -> None:
     assert windows.defect(made[:-30]) == "the appended zip archive is missing"
 
 
-@pytest.mark.integration
-@pytest.mark.core
+@pytest.mark.nightly
 def test_a_release_can_be_tested_on_a_platform_without_fuzzfarm(here: pathlib.Path) -> None:
     """On macOS, the action runs the suite with only `packaging`, psutil and uv, and without
     Linux-only functions.

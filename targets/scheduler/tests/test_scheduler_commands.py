@@ -86,6 +86,7 @@ WITHOUT_FUZZFARM = (
 )
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "right", "wrong", "step"),
     [

@@ -165,7 +165,6 @@ def test_a_protocol_violation_gets_an_error_and_other_clients_are_served(
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_replica_that_takes_writes_is_detected() -> None:
     with (
         faults.planted("replicas-take-writes"),

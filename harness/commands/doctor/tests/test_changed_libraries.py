@@ -100,7 +100,6 @@ def test_a_run_without_a_fallback_refuses(tmp_path, package, name, selection):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @pytest.mark.skipif(not sys_monitoring.finds_atheris(), reason="atheris is not installed")
 def test_an_atheris_that_ignores_our_counters_gives_way_to_the_tracer(tmp_path, monkeypatch):
     packages = renamed(tmp_path, "atheris", "_generate_trace_branch_invocation")

@@ -15,7 +15,6 @@ from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
 
-
 PARSER = """
 def normalize(sql):
     if sql.startswith("!"):

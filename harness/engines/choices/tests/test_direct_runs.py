@@ -61,6 +61,7 @@ def farm(tmp_path):
     return Farm(tmp_path / "home", tmp_path / "project")
 
 
+@pytest.mark.nightly
 def test_a_death_and_a_hang_are_confirmed_and_set_up_runs_for_each_test_case(farm):
     done = farm.fuzz("run", "test_library.py", *OPTIONS, "600")
     assert sorted(event["kind"] for event in farm.said("CrashFound")) == ["death", "hang"], done
@@ -79,6 +80,7 @@ def test_a_changed_hypothesis_loses_only_direct_execution(farm, tmp_path):
     }
 
 
+@pytest.mark.nightly
 def test_both_ways_agree_in_the_oldest_hypothesis(tmp_path):
     install = [sys.executable, "-m", "uv", "pip", "install", "--python", sys.executable]
     requirement = f"hypothesis=={OLDEST[0]}.{OLDEST[1]}.0"

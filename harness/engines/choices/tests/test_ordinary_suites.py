@@ -81,7 +81,6 @@ def test_no_example_is_offered_that_is_not_python(inner: tuple[Farm, Done]) -> N
     assert ("@reproduce_failure(" in shown, "@example(" in shown) == (True, False)
 
 
-@pytest.mark.core
 def test_plain_tests_without_hypothesis_are_not_run(inner: tuple[Farm, Done]) -> None:
     """Each of them would create a file."""
     farm, _ = inner
@@ -129,6 +128,7 @@ def test_a_test_that_skips_every_test_case_is_named_as_skipped(tmp_path: pathlib
     assert done.code == 3, done.stdout
 
 
+@pytest.mark.nightly
 def test_patches_apply_to_the_test_and_not_to_the_farm(tmp_path: pathlib.Path) -> None:
     """The tests assert that they see their fakes, and that the farm has not touched them."""
     # The sandbox's guard resolves the paths that a test writes to.

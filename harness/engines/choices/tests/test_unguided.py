@@ -298,6 +298,7 @@ def test_a_shrunk_example_is_kept_and_survives_an_upgrade(tmp_path: pathlib.Path
     assert upgraded.fuzz("replay", crash).code == 0
 
 
+@pytest.mark.nightly
 def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Path) -> None:
     farm = with_packages(project_in(tmp_path), renamed)
     done = farm.fuzz("run", "sums", "--engine", "choices", "--jobs", "1", "--executions", "300")
@@ -309,6 +310,7 @@ def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Pa
     assert "state.subtract(amount=" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_process_crash_is_confirmed_and_its_values_verify_the_fix(
     renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

@@ -65,7 +65,7 @@ def add_seed(farm, function, name, *arguments):
     (folder / name).write_bytes(values.write(arguments))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(farm):
     add_seed(farm, "FuzzBook", "stale", values.Value("float64", "1.5"))
     before = files_in(farm.project)
@@ -173,7 +173,7 @@ def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
     assert building.write_overlay(tmp_path, tmp_path / "hooks") is None
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("commands", "timeout_s"), [(FAILURES, 60), (HANGS, 10)], ids=["failures", "hangs"]
 )

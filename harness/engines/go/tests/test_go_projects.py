@@ -52,7 +52,7 @@ def test_the_gate_follows_imports(module):
     assert [it.name for it in choices if it.runs] == [".:FuzzLast"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisect_reaches_revisions_that_are_older_than_the_function(module, tmp_path):
     require("go")
     (module / "m_test.go").unlink()

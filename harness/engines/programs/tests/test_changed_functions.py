@@ -54,7 +54,7 @@ def test_changed_functions_get_equal_shares(weights, reached, shared):
     assert with_share(weights, reached) == pytest.approx(shared)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_new_functions_get_the_values_of_the_corpus(tmp_path):
     farm = repository(tmp_path, FILES | {"tests/test_parse.py": TESTS.format(2)})
     assert farm.fuzz("run", *BRIEFLY, "2000").code == 0

@@ -98,7 +98,6 @@ def test_each_function_of_a_package_has_its_own_small_crash(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_crash_of_a_named_function_is_named_shrunk_and_exported(farm):
     assert run_on(farm, "bags:peek", [b"ab\1cd"]) == {"SIGSEGV in bags._fast.peek": b"\1"}
     done = farm.triage("export", *farm.crashes, "--format", "pytest")

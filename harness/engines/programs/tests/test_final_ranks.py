@@ -82,7 +82,6 @@ LATE = {
 
 
 @pytest.mark.integration
-@pytest.mark.core_cases("expected")
 @pytest.mark.parametrize(
     ("error", "call", "code"),
     [

@@ -66,7 +66,6 @@ def farm(tmp_path_factory):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_run_lists_what_it_cannot_inspect_and_calls_the_rest(farm):
     done = farm.fuzz("run", "--executions", "3000", "--jobs", "1")
     assert done.code == 0, done

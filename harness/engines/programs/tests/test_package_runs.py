@@ -85,7 +85,6 @@ def test_the_summary_gives_the_evidence_and_what_was_left_out(run):
     assert "left out: shop.extra: cannot be imported (ModuleNotFoundError" in text
 
 
-@pytest.mark.core
 def test_the_recording_has_no_secret_and_lasts_until_a_test_changes(run):
     farm, _ = run
     (file,) = farm.home.glob("recordings/*")

@@ -171,7 +171,6 @@ def wait_time(text: str): return text[0]
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_functions_that_wait_are_left_out_and_are_no_hangs(tmp_path):
     farm = farm_with(tmp_path, {"pyproject.toml": "", "daemon.py": WAITING})
     done = farm.fuzz("run", "daemon", "--json", *BRIEFLY, "1000")

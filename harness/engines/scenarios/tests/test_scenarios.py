@@ -120,7 +120,6 @@ def test_scenarios_can_be_found_in_the_subject(farm: Farm) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "reports" / "run.xml"
     farm.fuzz("run", "scenes:play", "--junit", str(file))
@@ -188,7 +187,6 @@ def play(data, bugs):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_each_separate_assertion_is_a_crash_that_replays_by_itself(farm: Farm) -> None:
     (farm.project / "examples/scenes/__init__.py").write_text(ASSERTIONS)
     (farm.project / "bugs").write_text("routing closing end")

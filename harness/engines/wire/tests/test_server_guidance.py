@@ -78,7 +78,6 @@ def test_a_compared_password_is_found(project, check, variables):
     assert not run.of("LeftOut")
 
 
-@pytest.mark.core
 def test_counters_in_the_servers_own_memory_are_read_in_the_sandbox(project):
     run = project.run("mine:bytes@inline", executions=30)
     assert (run.code, run.of("AttemptBlocked"), run.of("LeftOut")) == (0, [], [])

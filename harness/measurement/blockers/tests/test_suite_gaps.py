@@ -118,7 +118,6 @@ def payment(amount):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_the_gaps_in_an_installed_library_are_listed(tmp_path):
     files = {
         "site-packages/shop/__init__.py": LIBRARY,

@@ -118,7 +118,7 @@ def check_gaps(agent, text):
     assert "OverflowError" in page
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_skills_commands_for_properties_work(agent):
     brief = agent.run_next()
     assert brief.index("- shop.total(cents, coupon='', adjust=None)") < brief.index("shop.encode")

@@ -307,7 +307,6 @@ def test_go_continues_after_each_kind_of_failure(tmp_path, has_hooks):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_rust_is_exact_with_its_llvm_tools_and_derived_without_them(tmp_path):
     require("cargo", "clang")
     farm = Farm(tmp_path / "home", rust_server.write(tmp_path / "server", ("header",)))

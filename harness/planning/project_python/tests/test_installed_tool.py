@@ -141,7 +141,7 @@ def shell(request, tmp_path_factory):
     return shell
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_every_built_in_target_runs(shell):
     output = shell.run(f"fuzz run {' '.join(TARGETS)} {BRIEFLY} --verbose --fail-on nothing")
     # Seeds show real bugs of the libraries.
@@ -153,7 +153,6 @@ def test_every_built_in_target_runs(shell):
     assert output.count("uv tool install") <= 1
 
 
-@pytest.mark.core
 def test_a_reference_server_finds_the_packages_of_the_tool(shell):
     shell.run(".venv/bin/python -c 'import prometheus_client'", code=1)
     output = shell.run("fuzz run functions:stress@reference --jobs 1 --scale 0.02")
@@ -168,7 +167,6 @@ def test_an_application_keeps_its_old_packages_while_the_farm_uses_new_ones(shel
     shell.run(re.search("fuzz replay crash-.*", output)[0], code=1)
 
 
-@pytest.mark.core
 def test_a_subject_is_tested_in_the_projects_version(shell):
     (module,) = shell.folder.glob(".venv/lib/*/site-packages/sqlparse/__init__.py")
     text = module.read_text()
@@ -178,7 +176,7 @@ def test_a_subject_is_tested_in_the_projects_version(shell):
     assert "the old one" in shell.run(f"BROKEN=1 fuzz run sql:total@sqlparse {BRIEFLY}", code=2)
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_one_command_adds_the_missing_subjects_and_keeps_the_extras(shell):
     run = f"fuzz run scheduler:expressions@cronsim wasm:load@pywasm {BRIEFLY} --fail-on nothing"
     (line,) = shell.run(run, code=3).splitlines()

@@ -113,6 +113,7 @@ def test_the_report_of_the_run_can_be_built(run):
 LOOSE = {"words.py": "def clean(text: str):\n    return text.strip()\n"}
 
 
+@pytest.mark.nightly
 def test_an_accepted_difference_passes_until_its_code_changes_again(tmp_path):
     farm = repository(tmp_path, LOOSE)
     edit(farm, "words.py", {"strip": "lstrip"})
@@ -276,7 +277,6 @@ def split(text, separator):
 WRAPPER = 'import words\n\ndef fields(text: str):\n    return words.split(text, ",")\n'
 
 
-@pytest.mark.core
 @pytest.mark.parametrize(
     "pin", ["HEAD", pytest.param("word-tools==1.0", marks=pytest.mark.nightly)]
 )

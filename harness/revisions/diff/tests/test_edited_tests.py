@@ -42,7 +42,6 @@ def test_lock():
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_each_change_that_a_new_test_shows_is_found_without_a_search(tmp_path):
     source = "src/shop/__init__.py"
     farm = repository(tmp_path, FILES | {source: CODE, "tests/test_shop.py": ""})

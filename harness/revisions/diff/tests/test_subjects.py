@@ -65,6 +65,7 @@ def passes(project, test):
     return not subprocess.run(command, cwd=project.farm.project, check=False).returncode
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("shape", CHANGES)
 def test_a_changed_result_is_a_call_that_runs_as_it_is_shown(tmp_path, shape):
     name, first, (old, new) = CHANGES[shape]
@@ -79,6 +80,7 @@ def test_a_changed_result_is_a_call_that_runs_as_it_is_shown(tmp_path, shape):
     assert passes(project, test), test
 
 
+@pytest.mark.nightly
 def test_the_gate_mentions_a_changed_result_until_it_is_accepted(tmp_path):
     project = Project(tmp_path, "sql")
     change(project, *OTHER_MARK)
@@ -93,6 +95,7 @@ def test_the_gate_mentions_a_changed_result_until_it_is_accepted(tmp_path):
     diff(project, 1, "sql", "--fail-on", "differences")
 
 
+@pytest.mark.nightly
 def test_the_subjects_are_compared_without_being_named(tmp_path):
     project = Project(tmp_path, "sql")
     change(
@@ -103,6 +106,7 @@ def test_the_subjects_are_compared_without_being_named(tmp_path):
     assert "having" in diff(project, 1, "--executions", "20", "--fail-on", "differences")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("verb", "statement"), [("crashes", "sql[9999]"), ("hangs", "pass")])
 def test_a_new_crash_or_hang_on_a_valid_input_fails(tmp_path, verb, statement):
     project = Project(tmp_path, "sql")
@@ -112,6 +116,7 @@ def test_a_new_crash_or_hang_on_a_valid_input_fails(tmp_path, verb, statement):
     assert ("not tested: the last inputs" in output) == (verb == "hangs")
 
 
+@pytest.mark.nightly
 def test_a_reworded_error_and_a_varying_result_are_no_difference(tmp_path):
     varying = ("return header[3], payload", "return header[3], payload, __import__('time').time()")
     for name, first, edit in (

@@ -97,7 +97,7 @@ def logged(function):
 """
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_the_gate_fails_for_a_decorated_function_whose_crash_can_be_exported(tmp_path):
     files = {
         "pyproject.toml": '[project]\nname = "kit"\nversion = "1"\n',

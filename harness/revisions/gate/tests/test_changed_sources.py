@@ -88,6 +88,7 @@ def test_a_stale_script_gives_no_verdict(tmp_path, build, fix):
     assert line.startswith(f"  not tested: src/digest.ts: a job ran a stale dist/digest.cjs: {fix}")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("build", ["", 'build = "node compile.cjs"\n'])
 def test_a_fresh_script_passes_and_other_sources_are_only_listed(tmp_path, build):
     farm = typescript_project(tmp_path, ENTRY + build)
@@ -102,6 +103,7 @@ def test_a_fresh_script_passes_and_other_sources_are_only_listed(tmp_path, build
     assert changed_files(farm) == (0, {"src/digest.ts", "program.mjs"}, set(others))
 
 
+@pytest.mark.nightly
 def test_a_minified_bundle_without_a_build_must_be_newer_than_the_sources(tmp_path):
     farm = typescript_project(tmp_path, ENTRY)
     write(farm, {"dist/digest.cjs": "exports.normalize=e=>e.slice(0,1e5);\n"})
@@ -123,6 +125,7 @@ def test_a_server_behind_a_wrapper_reports_its_scripts(tmp_path):
     assert changed_files(farm, *gate) == (0, {"src/digest.ts"}, set())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("library", "unused", "text"),
     [
@@ -143,6 +146,7 @@ def test_only_the_compiled_sources_are_tested(tmp_path, library, unused, text):
     assert changed_files(farm) == (0, {library.file}, {unused})
 
 
+@pytest.mark.nightly
 def test_a_build_that_misses_a_changed_source_gives_no_verdict(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
     replace(farm.project / "pyproject.toml", "&& cc", "&& test -e fuzz/bin/fuzz_sql || cc")

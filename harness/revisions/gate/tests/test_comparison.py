@@ -21,7 +21,7 @@ def gate(project, code, *more):
     return done.stdout
 
 
-@pytest.mark.core
+@pytest.mark.nightly
 def test_an_undeclared_rule_with_a_direction_fails_and_its_crash_keeps_it(tmp_path):
     project = Project(tmp_path, "path", edit=NO_LINKS)
     change(project, *FOLLOWS_LINKS)
@@ -37,6 +37,7 @@ def test_an_undeclared_rule_with_a_direction_fails_and_its_crash_keeps_it(tmp_pa
     assert passes(project, test)
 
 
+@pytest.mark.nightly
 def test_the_settings_outrank_the_base(tmp_path):
     project = Project(tmp_path, "path", 'links = "follow"', edit=NO_LINKS)
     change(project, *FOLLOWS_LINKS)
@@ -45,12 +46,14 @@ def test_the_settings_outrank_the_base(tmp_path):
     assert "subject(str(root), '/link-" in output
 
 
+@pytest.mark.nightly
 def test_a_fix_is_shown_and_fails_nothing(tmp_path):
     project = Project(tmp_path, "path")
     project.edit(*NO_LINKS)
     assert ": 'None', and before: '<root>/link-" in gate(project, 0)
 
 
+@pytest.mark.nightly
 def test_the_words_of_the_change_reach_it_and_other_lines_are_listed(tmp_path):
     project = Project(tmp_path, "path")
     added = (
@@ -65,6 +68,7 @@ def test_the_words_of_the_change_reach_it_and_other_lines_are_listed(tmp_path):
     assert "no compared input has reached part.py:9 (subject)" in output
 
 
+@pytest.mark.nightly
 def test_the_same_change_gives_the_same_output(tmp_path):
     project = Project(tmp_path, "resp")
     project.edit("return line[1:], at", "return line[1:].lower(), at")
@@ -73,6 +77,7 @@ def test_the_same_change_gives_the_same_output(tmp_path):
     assert gate(project, 0) == output
 
 
+@pytest.mark.nightly
 def test_a_loader_must_keep_rejecting_what_the_specification_forbids(tmp_path):
     ends = ('0\\0\\0")', '0\\0\\0") and len(data) != 9')
     project = Project(tmp_path, "wasm", edit=ends)
@@ -80,6 +85,7 @@ def test_a_loader_must_keep_rejecting_what_the_specification_forbids(tmp_path):
     assert "accepts an invalid module" in gate(project, 1)
 
 
+@pytest.mark.nightly
 def test_a_wide_input_that_now_ends_the_process_fails(tmp_path):
     project = Project(tmp_path, "path")
     project.edit(

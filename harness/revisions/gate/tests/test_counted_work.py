@@ -17,7 +17,7 @@ def executions(project):
     return sum(event["executions"] for event in events if event["event"] == "JobFinished")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_executions_follow_the_work_of_the_subject(tmp_path):
     project = Project(tmp_path, "path")
     project.edit("    file = os", SLOW)
@@ -27,7 +27,7 @@ def test_the_executions_follow_the_work_of_the_subject(tmp_path):
     assert executions(project) > 5 * few
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_work_that_cannot_be_counted_ends_at_the_safeguards(tmp_path):
     project = Project(tmp_path, "path")
     farm = dataclasses.replace(project.farm, variables={"FUZZ_DEADLINE_FACTOR": "1"})

@@ -91,6 +91,7 @@ def has_error(junit):
     return any(element.tag in ("error", "failure") for element in ET.parse(junit).iter())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("moment", "number"),
     [("search", signal.SIGTERM), ("confirmation", signal.SIGINT), ("base", signal.SIGTERM)],
@@ -155,7 +156,6 @@ def test_an_interrupted_survey_leaves_an_error_in_the_junit_file(tmp_path):
     assert has_error(tmp_path / "junit.xml")
 
 
-@pytest.mark.core
 def test_a_regression_is_printed_while_its_job_runs_and_outlasts_an_interruption(tmp_path):
     correct = ROWS.replace("[1]", "[-1]").replace("len(data) % 2", "data")
     farm = project(tmp_path, {"pyproject.toml": SETTINGS + FUNCTION, "rows.py": correct})

@@ -98,7 +98,7 @@ def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
     assert not (farm.home / "runs" / "gate").exists()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     """Known crashes are counted, and flaky ones are reported separately."""
     seeds = {"failing": Example(FAILING, seeds=(b"K",)), "flaky": Example(FLAKY, seeds=(b"F",))}

@@ -39,7 +39,7 @@ def test_the_copy_of_a_shown_crash_is_no_further_possible_bug(capsys, same_as, i
     assert ("1 possible bug" in capsys.readouterr().out) == is_counted
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_replay_of_a_wrong_answer_shows_one_input(tmp_path):
     project = Project(tmp_path, "resp")
     project.edit("< size:", "< min(size, 9):")

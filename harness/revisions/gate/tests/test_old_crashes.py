@@ -138,7 +138,7 @@ def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     check_both_at_once(farm, "src/rows/core.py", jobs=2)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_copy_of_a_crash_names_its_original(tmp_path):
     project = committed(tmp_path, PACKAGE | {"fuzz/fuzz_rows.py": HARNESS}).project
     farm = Farm(tmp_path / "home", project, variables={"PYTHONPATH": f"{ROOT}:{project}/src"})
@@ -162,7 +162,7 @@ def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys)
     assert ('failures="0"' in junit, "crash-1 is old" in junit) == (True, True)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": TEST})
     append(farm.project / "test_rows.py", FAILING_TEST)
@@ -303,7 +303,7 @@ def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
     assert_new(gate(farm), "now also fails for an input that passes on the base")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     farm = committed(tmp_path, FLAT)
     append(farm.project / "rows.py")
@@ -318,7 +318,7 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     assert_new(gate(farm, "--fail-on-old"))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_old_crash_with_a_new_input_fails_until_it_is_accepted(tmp_path):
     library = LIBRARY.replace("    return", '    if text[:1] == "k":\n        return')
     seeds = {"fuzz_rows_seed_corpus/old": "k", "fuzz_rows_seed_corpus/new": "aaak"}
@@ -333,7 +333,7 @@ def test_an_old_crash_with_a_new_input_fails_until_it_is_accepted(tmp_path):
     assert (done.code, f"{crash} is accepted, but now also fails" in done.stderr) == (0, True), done
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_rewritten_known_crash_passes_with_its_kept_input_in_the_change(tmp_path):
     farm = committed(tmp_path, FLAT)
     farm = Farm(farm.project / "state", farm.project)
@@ -353,7 +353,7 @@ def test_a_rewritten_known_crash_passes_with_its_kept_input_in_the_change(tmp_pa
     assert_old(gate(farm))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_reordered_strategy_keeps_a_crash_old_unless_the_test_had_passed(tmp_path):
     test = TEST.replace('st.text("ab,")', 'st.sampled_from(["a,b", "c,d"])')
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": test})
@@ -367,7 +367,7 @@ def test_a_reordered_strategy_keeps_a_crash_old_unless_the_test_had_passed(tmp_p
     assert_old(gate(farm, "test_rows.py"))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_mark_tolerates_only_the_values_that_fail_on_the_base(tmp_path):
     test = TEST.replace('st.text("ab,")', 'st.sampled_from(["a", "a,b", "c,d"])')
     test = "import pytest\n" + test.replace("@given", "@pytest.mark.xfail\n@given")

@@ -47,7 +47,7 @@ time.monotonic = lambda: usual() + 3600 * os.path.exists({mark!r})
 """The start of a command whose clock jumps by an hour when a file appears."""
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_binary_with_a_build_command(tmp_path):
     require("clang")
     farm = committed(tmp_path, C)
@@ -57,7 +57,7 @@ def test_a_binary_with_a_build_command(tmp_path):
     check_both(farm, "src/read.c", bug=(test_builds.BUG, test_builds.FIX))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
     require("clang")
     farm = committed(tmp_path, C | {"pyproject.toml": ""})
@@ -70,7 +70,6 @@ def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_base_whose_build_outlasts_the_time_limit(tmp_path, monkeypatch):
     require("clang")
     farm, mark = committed(tmp_path, C), tmp_path / "building"
@@ -103,7 +102,7 @@ def test_go(tmp_path):
     assert_old(gate(farm))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
     require("clang")
     commit(repository(tmp_path / "library", {"parse.c": test_builds.SOURCE}), "Begin")

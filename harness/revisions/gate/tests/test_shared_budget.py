@@ -61,7 +61,6 @@ def test_weaker_claims_get_less_however_many_tests_have_them():
 
 
 @pytest.mark.integration
-@pytest.mark.core_cases("unguided")
 @pytest.mark.parametrize("set_up", ["", UNGUIDED], ids=["guided", "unguided"])
 def test_the_tests_that_enter_the_change_share_one_budget(tmp_path, set_up):
     calls = (("first", "near"), ("second", "far"), ("third", "near"))

@@ -105,6 +105,7 @@ def verify(farm: Farm, crash: str, *more: str) -> tuple[int, str, str]:
     return done.code, record["state"], record["unverified"]
 
 
+@pytest.mark.nightly
 def test_no_command_fixes_a_logged_crash_without_the_log(tmp_path: pathlib.Path) -> None:
     command = json.dumps([sys.executable, "server.py", "{port}", "{dir}/echo.log"])
     settings = (
@@ -125,6 +126,7 @@ def test_no_command_fixes_a_logged_crash_without_the_log(tmp_path: pathlib.Path)
     assert verify(farm, crash) == (0, "fixed", "")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_report_in_an_unread_file_is_no_fix(tmp_path: pathlib.Path, is_old: bool) -> None:
     command = json.dumps([sys.executable, "server.py", "{port}", "{dir}/journal"])
@@ -145,6 +147,7 @@ def test_a_report_in_an_unread_file_is_no_fix(tmp_path: pathlib.Path, is_old: bo
     assert verify(farm, crash) == (0, "fixed", "")
 
 
+@pytest.mark.nightly
 def test_a_crash_follows_the_version_of_a_dependency(tmp_path: pathlib.Path) -> None:
     code = "import limits_lib\ndef share(text: str):\n    return 1 / limits_lib.PARTS\n"
     farm, site = project(tmp_path, shop=code), tmp_path / "site"
@@ -214,7 +217,6 @@ def test_an_applications_input_is_kept_where_its_job_reads(
     assert (code, state, "404" in reason) == (3, "confirmed", True)
 
 
-@pytest.mark.core
 def test_a_misspelled_skip_entry_stops_the_run(tmp_path: pathlib.Path) -> None:
     farm = project(tmp_path, '[tool.fuzzfarm.package]\nskip = ["shop:frist"]\n', shop=SHOP)
     done = farm.fuzz("run", "shop", *BRIEFLY)

@@ -171,6 +171,7 @@ def test_an_input_that_now_ends_its_process_is_news(post):
     assert NEWS in run(post, "fuzz_post.py", 1, executions=50)
 
 
+@pytest.mark.nightly
 def test_a_job_without_a_crash_is_not_excused_by_that_of_another(post):
     edit(post, "tests/test_given.py", "post.SIZES", "[0, 1, 2]")
     run(post, "tests/test_machine.py", 1)
@@ -200,6 +201,7 @@ def test_a_new_id_in_the_line_of_an_open_crash_stays_new(post):
     assert "counts as known" not in run(post, "post:quote", 1)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("change", "code", "text"),
     [(SECOND_BUG, 0, "is accepted, but now also"), (OTHER_ERROR, 1, "counts as new, because")],

@@ -119,7 +119,7 @@ def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> Non
     assert inputs(corpus, recent) == [b"1", b"2", b"3"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
     """The crash is found, stored with those inputs, shown, replayed, verified and minimized."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"forgetful": FORGETFUL}))

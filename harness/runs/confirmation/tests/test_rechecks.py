@@ -44,7 +44,7 @@ def state(farm: Farm) -> str:
     return line.split()[1]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     """This needs neither a version number nor a command between the runs."""
     assert run(rows) == 0

@@ -41,7 +41,6 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdict(tmp_path):
     home, registry = open_home(tmp_path), discover()
     jobs, _ = make_jobs(["resp:parse@redis-py", "resp:roundtrip@redis-py"], registry, home, (), 1)

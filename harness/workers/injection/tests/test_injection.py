@@ -116,7 +116,7 @@ def test_a_harmful_input_is_not_executed(tmp_path: pathlib.Path, name: str) -> N
     assert "a dangerous call, which was not executed" in done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_is_private_and_survives_triage_without_being_executed(
     tmp_path: pathlib.Path,
 ) -> None:
@@ -166,7 +166,6 @@ def test_minimizing_keeps_the_crash_id(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_property_can_opt_in_and_a_fuzz_check_can_opt_out(tmp_path: pathlib.Path) -> None:
     code = (
         "import contextlib\nfrom hypothesis import strategies as st\n"
@@ -205,7 +204,6 @@ def test_a_harness_is_steered_through_its_data_provider(tmp_path: pathlib.Path) 
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_functions_are_steered_with_text_and_with_typed_arguments(tmp_path: pathlib.Path) -> None:
     project = project_of(tmp_path, {})
     (project.folder / "app.py").write_text(

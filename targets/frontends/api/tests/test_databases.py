@@ -104,7 +104,7 @@ def fuzzed(tmp_path, source):
     return farm, crash
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @needs_postgresql
 def test_a_crash_under_django_is_confirmed_on_a_fresh_database(tmp_path):
     farm, crash = fuzzed(tmp_path, DJANGO)

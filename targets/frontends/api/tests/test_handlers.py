@@ -91,7 +91,6 @@ SETTINGS = '[tool.fuzzfarm.servers.bills]\napp = "web:app"\nexclude = ["DELETE /
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_an_api_that_only_redirects_to_its_login_is_not_tested(tmp_path):
     if os.environ.get(requirements.EVERYTHING) != "all":
         pytest.importorskip("schemathesis")

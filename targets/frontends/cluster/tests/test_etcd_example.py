@@ -19,7 +19,6 @@ SETTINGS = (EXAMPLES / "etcd.toml").read_text(encoding="utf-8")
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @pytest.mark.parametrize(
     ("client", "code"), [pytest.param("Etcd", 0, marks=pytest.mark.nightly), ("Stale", 1)]
 )

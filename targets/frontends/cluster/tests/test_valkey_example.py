@@ -18,7 +18,6 @@ CUT = "1.0 partition leader | others\n1.0 end\n"
 
 
 @pytest.mark.integration
-@pytest.mark.core
 @pytest.mark.parametrize(
     ("schedule", "code"),
     [pytest.param("5 end", 0, marks=pytest.mark.nightly), (CUT, 1)],

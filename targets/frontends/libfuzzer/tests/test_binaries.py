@@ -179,7 +179,6 @@ def test_replays_share_a_driver_until_the_binary_changes(farm, build):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
     install(farm, build(), b"plain", b"eEe!", b"plain too", NULL, b"last")
     done = farm.fuzz("replay", "commands_seed_corpus", "./commands", "--json")
@@ -233,7 +232,7 @@ def test_without_the_library_each_crash_restarts_the_binary(farm, build):
     assert "every crash restarts the binary" in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("has_library", "spins"),
     [

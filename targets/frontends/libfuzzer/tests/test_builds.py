@@ -170,7 +170,7 @@ def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):
     assert (farm.project / "out/parse").stat().st_mtime_ns == binary.st_mtime_ns
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
     require("clang")
     source = farm.project / "src/parse.c"
@@ -192,7 +192,6 @@ def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     require("clang")
     (farm.project / "pyproject.toml").unlink()

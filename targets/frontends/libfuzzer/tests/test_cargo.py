@@ -153,7 +153,7 @@ def test_libafl_is_recognized_in_the_binary(server):
         selections_of(str(binary))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_panic_is_found_located_and_fixed(tmp_path):
     require("cargo", "clang")
     farm = Farm(tmp_path / "home", rust_server.write(tmp_path / "server", ("header",)))
@@ -287,7 +287,6 @@ def test_the_compiler_does_not_join_two_panics(server, tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.core
 def test_a_crash_shows_the_typed_input(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/range.rs", "self.last.saturating_sub(self.first)", "self.last - self.first")
@@ -297,7 +296,7 @@ def test_a_crash_shows_the_typed_input(server, tmp_path):
     assert "Range {" in farm.triage("show", crash).stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_fuzzes_the_targets_that_are_built_from_a_changed_file(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/lib.rs", BUG, FIX)
@@ -320,7 +319,7 @@ def test_the_gate_fuzzes_the_targets_that_are_built_from_a_changed_file(server, 
         commit(server, name)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisect_reaches_revisions_that_are_older_than_the_fuzz_folder(tmp_path):
     require("cargo", "clang")
     server = rust_server.write(tmp_path / "server", ("header",))

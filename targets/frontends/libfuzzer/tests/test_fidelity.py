@@ -223,7 +223,7 @@ def test_a_bug_does_not_hide_another_that_fails_through_the_same_helpers(farm, v
     assert crashes(farm) == [("read_body", "confirmed"), ("read_header", "confirmed")]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_custom_mutator_makes_all_inputs(farm):
     pathlib.Path("target.c").write_text(MUTATOR)
     build(source="target.c")

@@ -102,7 +102,6 @@ def projects(tmp_path_factory):
     return folder
 
 
-@pytest.mark.core
 def test_each_warning_has_the_real_error(projects):
     warnings = {}
     for name in CASES:

@@ -66,6 +66,7 @@ def test_the_test_of_each_crash_guards_the_fix(tmp_path, selection, bug, fix, ca
     assert [pytest_code(test, farm.project) for test in tests] == [0] * len(tests)
 
 
+@pytest.mark.nightly
 def test_a_hang_is_shown_as_its_call(tmp_path):
     farm = samples.project(tmp_path)
     settings = 'subjects.header = { code = "code_of_kits:spins", shape = "parse_header(line)" }\n'
@@ -114,7 +115,7 @@ def test_calls_without_a_short_form_get_a_test_that_runs_the_check(
     test.parent.mkdir()
     test.write_text(farm.triage("export", crash, "--format", "pytest").stdout)
 
-    assert "It also needs fuzzfarm" in test.read_text()
+    assert "with fuzzfarm installed" in test.read_text()
     assert pytest_code(test, test.parent) == 1
     replace(farm.project / file, bug, fix)
     assert pytest_code(test, test.parent) == 0

@@ -43,7 +43,7 @@ def test_a_kit_is_short(name, most):
     assert len(samples.OF_GUIDE[f"fuzz_targets/{name}/__init__.py"].splitlines()) <= most
 
 
-@pytest.mark.core_cases("limiter")
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", FIXES)
 def test_the_printed_command_finds_the_bug_and_its_test_guards_the_fix(farm, name):
     index = [*FIXES].index(name)
@@ -66,6 +66,7 @@ def test_the_printed_command_finds_the_bug_and_its_test_guards_the_fix(farm, nam
     assert farm.fuzz(*arguments, *SHORT).code == 0
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "code", "saved"),
     [("header", "web:parse_header", "shape"), ("limiter", "buckets:Bucket", "free-denials = true")],
