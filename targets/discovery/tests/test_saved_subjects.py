@@ -45,8 +45,8 @@ FORMS = [
     "tool.fuzzfarm.subjects.sql.code = 'm:f'\nlast = 1\n",
 ]
 NO_SECOND_ENTRY = {10, 11, 13, 19, 20}
-"""The forms to which tomlkit cannot add an entry: dotted keys, scattered tables, and a list whose
-last item has a comment but no comma."""
+"""The forms to which some release of tomlkit cannot add an entry: dotted keys, scattered tables,
+and a list whose last item has a comment but no comma."""
 
 
 @pytest.fixture
@@ -65,12 +65,19 @@ def declared():
 )
 def test_every_form_is_extended_and_keeps_its_comments(file, form, values, subject):
     file.write_text(BEFORE + form + AFTER)
-    if subject == "m:g" and FORMS.index(form) in NO_SECOND_ENTRY:
-        with pytest.raises(FarmError, match=r'add { code = "m:g".* to sql in .* yourself'):
-            save("sql", subject, values)
+    try:
+        saved = save("sql", subject, values)
+    except FarmError as error:
+        refusal = str(error)
+    else:
+        refusal = None
+    if refusal:
+        assert subject == "m:g"
+        assert FORMS.index(form) in NO_SECOND_ENTRY
+        assert re.search(r'add { code = "m:g".* to sql in .* yourself', refusal)
         assert file.read_text() == BEFORE + form + AFTER
         return
-    assert save("sql", subject, values) == Saved(file, subject not in form, values)
+    assert saved == Saved(file, subject not in form, values)
     assert values.items() <= declared()[subject].items()
     text = file.read_text()
     assert text.startswith(BEFORE)
