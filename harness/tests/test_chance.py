@@ -52,14 +52,13 @@ def test_leaky(): IS_ALONE or os.chdir("/")
 def test_fast(): assert IS_ALONE
 """
 SLOW = """
-import os, time
+import os, timeit
 import pytest
+from fuzzfarm.harness.tests import timings
 
 pytestmark = pytest.mark.integration
 
-def work():
-    end_s = time.process_time() + 0.4
-    while time.process_time() < end_s: pass
+def work(): timeit.timeit(timings.SAMPLE_WORK, number=10)
 
 def test_always(): work()
 def test_crowded(): "PYTEST_XDIST_WORKER" in os.environ and work()
@@ -113,7 +112,7 @@ def test_a_test_fails_if_it_is_too_slow_alone_too_unless_it_is_nightly(tmp_path,
     monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
     log = tmp_path / "reruns"
     done = run_pytest(
-        tmp_path, SLOW, "-n", "1", "-m", "", "--max-cpu-seconds=0.3", f"--rerun-alone={log}"
+        tmp_path, SLOW, "-n", "1", "-m", "", "--max-cpu-seconds=0.1", f"--rerun-alone={log}"
     )
     assert done.returncode == 1, done.stdout
     assert log.read_text().replace("test_some.py::", "").splitlines() == [

@@ -9,6 +9,8 @@ from __future__ import annotations
 import collections
 import math
 import os
+import time
+import timeit
 from collections.abc import Generator
 
 import pytest
@@ -16,6 +18,9 @@ import pytest
 from fuzzfarm.harness.tests import command_server
 
 TOO_SLOW = "The test is too slow"
+SAMPLE_WORK = "sorted(map(str, range(500_000)))"
+SAMPLE_CPU_S = 0.045
+"""What that work was measured to take on the machine for which the limit is stated."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -24,7 +29,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         type=float,
         default=math.inf,
         metavar="N",
-        help="Fail a test that is not nightly if its body uses more than N CPU seconds.",
+        help="Fail a test that is not nightly if its body uses more than N CPU seconds. "
+        "A slow machine gets more in proportion.",
     )
     parser.addoption(
         "--slowest-files",
@@ -45,6 +51,15 @@ def used_cpu_s() -> float:
     times = os.times()
     children_s = times.children_user + times.children_system + command_server.cpu_s
     return times.user + times.system + children_s
+
+
+def slowness() -> float:
+    """Return how many times longer this machine takes for the same work, and at least 1.
+
+    The runners of CI differ by a factor of three, which must not decide whether a test passes.
+    """
+    took_s = timeit.timeit(SAMPLE_WORK, timer=time.process_time, number=1)
+    return max(1.0, took_s / SAMPLE_CPU_S)
 
 
 class Timings:
@@ -68,11 +83,14 @@ class Timings:
         self._last_cpu_s = now_s
         # A fixture is left out, because many tests may share it.
         is_limited = report.when == "call" and report.passed and "nightly" not in report.keywords
-        if is_limited and report.cpu_s > self._max_cpu_s:
+        if not is_limited or report.cpu_s <= self._max_cpu_s:
+            return report
+        limit_s = self._max_cpu_s * slowness()
+        if report.cpu_s > limit_s:
             report.outcome = "failed"
             report.longrepr = (
-                f"{TOO_SLOW}: it used {report.cpu_s:.1f} CPU seconds, and the limit is "
-                f"{self._max_cpu_s:g}. Make it cheaper, or mark it `nightly`."
+                f"{TOO_SLOW}: it used {report.cpu_s:.1f} CPU seconds, and the limit on this "
+                f"machine is {limit_s:.1f}. Make it cheaper, or mark it `nightly`."
             )
         return report
 
