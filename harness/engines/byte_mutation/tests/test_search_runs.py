@@ -131,7 +131,8 @@ def test_the_same_seed_and_executions_give_the_same_run(tmp_path, what, executio
         farm = project(tmp_path / name, PARSER, "shop.load(provider.ConsumeUnicode(500))")
         finished = run(farm, executions, what=what)
         corpus = sorted(it.name for it in farm.home.glob("corpus/*/*/*") if len(it.name) == 64)
-        results.append((finished["executions"], finished["strategies"], corpus))
+        searched = finished["executions"] - finished["examples"]
+        results.append((searched, finished["strategies"], corpus))
     assert results[0] == results[1]
     assert executions <= results[0][0] < executions + 10  # large seeds run in addition
     assert results[0][2]
