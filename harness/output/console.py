@@ -226,14 +226,21 @@ class Console:
         idle = [job for job in self._jobs if job not in began and job.split("#")[0] not in stopped]
         if not idle:
             return ""
-        shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")
         if run.stop_reason is StopReason.CLUSTER_LOST:  # a longer budget would not help
-            return f"{len(idle)} of {len(self._jobs)} jobs did not start: {shown}"
+            return f"{len(idle)} of {len(self._jobs)} jobs did not start: {_first_jobs(idle)}"
         enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
         late = f"{len(idle)} of {len(self._jobs)} jobs did not start in time"
-        if not self._rows:  # otherwise the line of each target counts its jobs
-            late += f": {shown}"
+        # A shared line counts its jobs, but a job with a line of its own would appear nowhere.
+        unshared = [job for job in idle if job.partition("#")[0] not in self._record.rows]
+        if unshared == idle:
+            late += f": {_first_jobs(idle)}"
+        elif unshared:
+            late += f", including {_first_jobs(unshared)}"
         return f"{late}; running all of them takes about {enough_s:.0f} s"
+
+
+def _first_jobs(jobs: list[str]) -> str:
+    return ", ".join(jobs[:3]) + (f" and {len(jobs) - 3} more" if len(jobs) > 3 else "")
 
 
 def _progress_text(progress: Progress, *, is_verbose: bool) -> str:

@@ -117,8 +117,8 @@ def farm(tmp_path):
     ("room", "arguments"),
     [
         ("fuzz", ("run", "sql:total", "--seeds", "inputs", "--executions", "400")),
-        ("fuzz", ("replay", "sql:total", "inputs/boom 1")),
-        ("triage", ("import", "inputs/boom 1", "inputs/SELECT 1", "--on", "sql:total")),
+        ("fuzz", ("replay", "sql:total@reference", "inputs/boom 1")),
+        ("triage", ("import", "inputs/boom 1", "inputs/SELECT 1", "--on", "sql:total@reference")),
     ],
 )
 def test_commands_report_the_error_and_store_no_crash(farm, room, arguments):
