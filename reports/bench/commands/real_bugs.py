@@ -5,6 +5,7 @@ from __future__ import annotations
 import concurrent.futures
 import itertools
 import multiprocessing
+import os
 import pathlib
 import shutil
 import sysconfig
@@ -79,9 +80,11 @@ def command(  # noqa: PLR0913 - one for each option
     Each bug is confirmed with a direct call. The gate then gets the fixed release with the fix
     undone, and a run gets the buggy release. Exits with code 3 if a step could not be measured.
     """
-    program = (
-        shutil.which(fuzz) if fuzz else shutil.which("fuzz", path=sysconfig.get_path("scripts"))
-    )
+    # The command may have moved to the project's interpreter, which has no `fuzz` beside it.
+    folders = os.get_exec_path()
+    if not fuzz:
+        folders.insert(0, sysconfig.get_path("scripts"))
+    program = shutil.which(fuzz or "fuzz", path=os.pathsep.join(folders))
     if program is None:
         raise FarmError(f"{fuzz or 'fuzz'} is no executable: name an installed one with --fuzz")
     entries = catalog.load(set_name, names)
