@@ -220,14 +220,14 @@ def findings_behind(farm, target, definition):
     return done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_bug_behind_an_adapter_that_only_forwards_keeps_its_line(farm):
     output = findings_behind(farm, "sql:literals", "(sql): return digests.hide(sql, dialect=None)")
     assert " at shop/digests.py:5: " in output
     assert CAUTION not in output
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_mistakes_of_an_adapter_are_not_blamed_on_the_application(farm):
     swapping = """(expression, now):
     minute, hour, month, day, weekday = expression.split()

@@ -120,7 +120,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", folder.parent.parent)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_kind_of_check_is_awaited_and_its_failure_is_confirmed(farm: Farm) -> None:
     """The adapter's background task answers in every fork, also after a hang."""
     (farm.project / "mine/queue/corpus/seeds/hang").write_bytes(b"spinning")

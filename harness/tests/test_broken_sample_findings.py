@@ -82,6 +82,9 @@ CASES = {
 }
 
 
+@pytest.mark.nightly_cases(
+    "count", "last command", "import", "getter", "module", "scheduler", "store"
+)
 @pytest.mark.integration
 @pytest.mark.parametrize("case", CASES)
 def test_the_test_fails_now_and_passes_after_the_fix(case, tmp_path):

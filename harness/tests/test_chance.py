@@ -85,6 +85,7 @@ def test_a_leak_fails_its_own_test_and_no_other(tmp_path):
     assert "leaked state: os.environ changed: LEFT" in done.stdout
 
 
+@pytest.mark.nightly_cases("one or broken-1-lines1", "flaky-1-lines2", "fast-1-lines3")
 @pytest.mark.parametrize(
     ("selection", "code", "lines"),
     [
@@ -108,6 +109,7 @@ def test_which_failures_are_rerun(tmp_path, monkeypatch, selection, code, lines)
     assert log.read_text().replace("test_some.py::", "").splitlines() == lines
 
 
+@pytest.mark.nightly
 def test_a_test_fails_if_it_is_too_slow_alone_too_unless_it_is_nightly(tmp_path, monkeypatch):
     monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
     log = tmp_path / "reruns"

@@ -112,6 +112,7 @@ def farm(tmp_path):
     return Farm(farm.home, project, variables={"PYTHONPATH": path})
 
 
+@pytest.mark.nightly_cases("fuzz-arguments0")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("room", "arguments"),

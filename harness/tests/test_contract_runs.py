@@ -94,6 +94,7 @@ def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     assert after.returncode == 0, after.stdout
 
 
+@pytest.mark.nightly
 def test_the_contract_reaches_a_fresh_machine_through_the_corpus_remote(tmp_path):
     project = Project(tmp_path, "statement-id")
     project.run(0)
@@ -198,6 +199,7 @@ def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     assert "locks" not in of_gate + of_run
 
 
+@pytest.mark.nightly
 def test_a_crash_in_many_cases_leaves_a_feature_undecided(tmp_path):
     project = Project(tmp_path, "wasm", edit=('0")', '0") and (len(data) == 8 or typo)'))
     project.run(1)
@@ -278,6 +280,7 @@ def test_a_saved_memory_limit_shows_a_store_that_miscounts(tmp_path):
     assert "rejects a write although it has room" in project.run(1)
 
 
+@pytest.mark.nightly
 def test_save_keeps_only_the_shape_if_the_trials_end_early(tmp_path):
     edit = (
         "(sql):",
@@ -313,6 +316,7 @@ def test_a_kept_input_outlives_a_feature_that_it_does_not_need(tmp_path):
     assert "`locks = true` is not active" in project.gate(3)
 
 
+@pytest.mark.nightly
 def test_the_gate_does_not_evaluate_a_lazy_object_of_the_changed_module(tmp_path):
     lazy = "import os\nsettings = type('Lazy', (), {'__class__': property(lambda _: 1 / 0)})()"
     project = Project(tmp_path, "path", edit=("import os", lazy))

@@ -75,6 +75,7 @@ def test_a_death_in_the_very_first_call_is_a_crash_only_after_an_earlier_run(tmp
     assert (done.code, ">>> normalize(" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_sample_that_now_waits_for_ever_is_a_hang(tmp_path):
     selection = "sql:total@edge:normalize"
     assert project(tmp_path, NORMALIZER, "pass").fuzz("run", selection, *SHORT).code == 0
@@ -91,6 +92,7 @@ def with_own_bug(tmp_path, module, name, value):
     return project(tmp_path, damage + NORMALIZER, "return sql + ' '")
 
 
+@pytest.mark.nightly
 def test_a_bug_in_our_explainer_is_reported_as_ours_and_loses_no_crash(tmp_path):
     farm = with_own_bug(tmp_path, "fuzzfarm.targets.sql.explaining.normalizer", "leaks", "None")
     done = farm.fuzz("run", "sql:literals@edge:normalize", *SHORT)

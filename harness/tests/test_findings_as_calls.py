@@ -191,7 +191,7 @@ def test_verify_shows_its_progress(found, tmp_path):
     assert "verifying: 0 of 1 crashes" in errors
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_of_a_few_groups_keeps_its_calls(tmp_path):
     farm = project_in(tmp_path, RESOLVER)
     (farm.project / "box/other.py").write_text(RESOLVER)
@@ -210,7 +210,7 @@ def digest(sql):
 FIXED = ADAPTER.replace(r"\b\d+\b", r"\d[\w.+-]*")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_finding_of_an_adapter_can_be_pasted_and_its_test_gives_the_verdict(tmp_path):
     farm = project_in(tmp_path, RESOLVER)
     adapter = farm.project / "fuzz_targets/sql_adapter.py"

@@ -120,6 +120,7 @@ def test_a_crate_without_a_library_gets_advice(tmp_path):
     assert "src/lib.rs" in farm.fuzz("new", "wasm", "--language", "rust").stderr
 
 
+@pytest.mark.nightly
 def test_the_calls_of_a_finding_compile_if_the_glue_follows_gos_spelling(tmp_path):
     farm = programs.project_of(tmp_path, programs.KV_IN_GO)
     programs.replace(farm.project / "fuzz/fuzz_kv/main.go", ") setWithTtl(", ") setWithTTL(")

@@ -94,7 +94,7 @@ def test_a_mutator_that_never_fits_is_blamed_on_the_harness(tmp_path):
     assert "custom mutator keeps returning more than max_size" in done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_computed_flags_apply_or_are_named(tmp_path):
     farm = project(tmp_path, COMPUTED, LIMIT_S="1", SLOW_S="3")
     (farm.project / "corpus").mkdir()

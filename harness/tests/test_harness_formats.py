@@ -222,7 +222,7 @@ def test_a_printed_command_has_the_option_unless_the_settings_supply_it(farm):
     assert replay_form(selection, b"") == "./loader:FuzzText"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", ["./load", "./fuzz:frame", "./loader:FuzzBytes", HARNESS])
 def test_a_generated_input_finds_a_crash_that_replays_and_leaves_no_file(farm, name):
     if name == "./load":

@@ -47,6 +47,7 @@ def test_a_package_is_built_after_those_of_its_workspace_that_it_uses(tmp_path):
     assert done.code == 0, done.stdout
 
 
+@pytest.mark.nightly
 def test_tsx_and_its_settings_are_found_in_the_folder_of_the_package(tmp_path):
     farm = programs.with_registries(programs.empty_project(tmp_path, "javascript"))
     package = {"type": "module", "main": "index.ts", "scripts": {"build": "true"}}

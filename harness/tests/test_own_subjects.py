@@ -97,7 +97,7 @@ def test_suggest_saves_a_file_by_its_path_and_skips_a_rejected_subject(farm):
         assert json.loads(done.stdout)["written_subjects"] == expected
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_init_names_the_missing_step(farm):
     def steps():
         return re.findall("fuzz run (.*) --save", farm.fuzz("init", "--print", *ACTION).stderr)
@@ -172,7 +172,7 @@ def test_a_wrong_shape_is_reported_once(farm):
     assert "tested your code" not in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_withdrawn_declaration_fixes_no_crash(farm):
     configure(farm, 'sql = { code = "edge:normalize", ignores = ["case"] }')
     farm.fuzz("run", "sql:literals", *SHORT)
@@ -196,7 +196,7 @@ def test_an_outline_becomes_an_adapter(farm):
     assert all(job["executions"] for job in farm.said("JobFinished"))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_guide_works_as_it_is_written(farm):
     printed = ""
     for language, name, content in BLOCK.findall(GUIDE.read_text(encoding="utf-8")):

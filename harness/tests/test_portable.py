@@ -229,7 +229,7 @@ def hoard(text: str):
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("minimizes", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_resident_memory_is_limited_and_the_crash_names_its_function(farm, minimizes):
     (farm.project / "shop.py").write_text(GREEDY)

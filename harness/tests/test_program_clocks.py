@@ -69,6 +69,7 @@ def test_a_timed_wait_in_rust_ends(tmp_path, kind):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_timed_wait_in_c_ends(tmp_path):
     farm = programs.project_of(tmp_path, programs.KV_IN_C)
     replace(farm.project / "keel.c", "int64_t ttl_ms) {", "int64_t ttl_ms) {" + C_WAIT)
@@ -126,6 +127,7 @@ def test_go_code_that_cannot_run_in_a_bubble_is_not_tested(tmp_path, statement):
     assert "replace `go test -c` with `go build`" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_finalizer_that_stops_a_janitor_is_no_obstacle(tmp_path):
     statement = (
         "stop := make(chan bool); go func() { <-stop }(); runtime.SetFinalizer(s, nil); "

@@ -117,6 +117,7 @@ def test_code_with_a_lock_passes(tmp_path, language, target, settings):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_scheduler_with_timers_and_a_lock_passes(tmp_path):
     farm = programs.project_of(tmp_path, programs.TIMERS_IN_GO)
     library = farm.project / "keel.go"
@@ -129,6 +130,7 @@ def test_a_scheduler_with_timers_and_a_lock_passes(tmp_path):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly_cases("go")
 @pytest.mark.parametrize("language", languages.LANGUAGES)
 def test_a_key_that_is_added_twice_is_shown_with_its_frequency(store, language):
     violation = violation_of(burst_of(store(language, GAPS_IN_ADD[language]), ADD, ADD))
@@ -160,6 +162,7 @@ def test_a_run_finds_the_race_of_each_conditional_write(tmp_path, request, edit)
     assert re.search(r"// in [\d,]+ of [\d,]+ rounds:", shown)
 
 
+@pytest.mark.nightly
 def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
     farm, glue = project_of(tmp_path, "scheduler", "javascript", GAP_IN_TICK)
     shown = first_finding(farm, "scheduler")
@@ -203,6 +206,7 @@ def test_a_write_that_the_file_loses_shows_after_reopening(tmp_path):
     assert re.search(r"(?s)// afterwards:.*Scheduler::open\(.*expected: ", shown), shown
 
 
+@pytest.mark.nightly
 def test_the_gate_stops_a_new_race(tmp_path):
     farm, glue = project_of(tmp_path, "scheduler", "javascript", settings="concurrent = true")
     base = programs.commit(farm)
@@ -237,6 +241,7 @@ CRASHES = {
 }
 
 
+@pytest.mark.nightly_cases("c")
 @pytest.mark.parametrize("language", CRASHES)
 def test_a_crash_that_needs_threads_has_the_key_of_its_race(store, language):
     edit, words = CRASHES[language]
@@ -298,6 +303,7 @@ def test_objects_that_cannot_share_a_batch_are_tested_alone(store, language, edi
     assert (tally.failures, tally.rounds > 0) == (0, True)
 
 
+@pytest.mark.nightly_cases("crashes-alone")
 @pytest.mark.parametrize(
     ("language", "edit", "reason"),
     [

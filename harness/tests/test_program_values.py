@@ -29,6 +29,7 @@ def run(farm, *selections, executions=100):
     return farm.fuzz("run", *selections, "--executions", str(executions), "--jobs", "1")
 
 
+@pytest.mark.nightly_cases("both")
 @pytest.mark.parametrize(
     ("null", "empty", "code"),
     [
@@ -45,6 +46,7 @@ def test_a_nil_slice_means_what_the_parser_uses_it_for(tmp_path, null, empty, co
     assert done.code == code, done.stdout
 
 
+@pytest.mark.nightly
 def test_a_store_may_return_a_nil_slice_for_a_missing_key(tmp_path):
     farm = programs.project_of(tmp_path, programs.KV_IN_GO)
     replace(
@@ -72,6 +74,7 @@ def test_a_map_has_no_order_but_each_key_has_its_value(tmp_path):
     assert (done.code, "// returns [{" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("library", "call", "statement", "kind"),
     [
@@ -104,6 +107,7 @@ def test_only_allow_makes_other_returned_errors_crashes(tmp_path, library, call,
     assert (done.code, "ORDER" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_finding_names_the_class_of_the_error_that_rejects_a_valid_input(tmp_path):
     farm = programs.project_of(tmp_path, programs.NEXT_TIME)
     rejection = 'if (expression.includes("-")) throw new (class NoRanges extends Error {})();'
@@ -112,6 +116,7 @@ def test_a_finding_names_the_class_of_the_error_that_rejects_a_valid_input(tmp_p
     assert (done.code, "is rejected with NoRanges" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("library", "statement"),
     [
@@ -132,6 +137,7 @@ def test_a_late_error_belongs_to_the_call_that_has_started_it(tmp_path, library,
     assert (record["state"], "check_order" in done.stdout) == ("confirmed", True), done.stdout
 
 
+@pytest.mark.nightly_cases("spin")
 @pytest.mark.parametrize("function", ["check_order", "spin"])
 def test_a_failure_in_a_dependency_that_the_glue_calls_is_named_after_that(tmp_path, function):
     farm = programs.project_of(tmp_path, programs.SQL_IN_JAVASCRIPT)

@@ -40,12 +40,14 @@ def test_a_failed_build_is_not_tested_although_an_old_program_is_there(farm):
     assert "tested 0 of 1" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_compiled_program_without_a_build_gets_a_remark(farm):
     assert "today's source" not in farm.fuzz("run", "sql:total", *SHORT).stdout
     replace(farm.project / "pyproject.toml", "build = ", "# build = ")
     assert "today's source" in farm.fuzz("run", "sql:total", *SHORT).stdout
 
 
+@pytest.mark.nightly
 def test_a_failed_build_stops_no_other_subject_and_fixes_no_crash(farm):
     replace(farm.project / "keel.c", DIGITS, "")
     assert farm.fuzz("run", "sql:literals", *SHORT).code == 1
@@ -225,6 +227,7 @@ def test_a_mistake_gives_one_clear_error_and_no_crash(tmp_path, options, message
     assert done.stdout.count(message) <= 1
 
 
+@pytest.mark.nightly_cases("'ok x' + '00' * 60_000_000-huge reply")
 @pytest.mark.parametrize(
     ("reply", "title"),
     [("'ok sz'", "malformed reply"), ("'ok x' + '00' * 60_000_000", "huge reply")],
@@ -240,6 +243,7 @@ def test_an_unreadable_reply_to_one_input_is_a_crash_with_its_call(tmp_path, rep
     assert 'normalize("SELECT RARE")' in done.stdout
 
 
+@pytest.mark.nightly_cases("for (;;) size++;-hang in normalize")
 @pytest.mark.parametrize(
     ("fault", "title"),
     [("abort();", "ABRT in normalize"), ("for (;;) size++;", "hang in normalize")],

@@ -73,6 +73,7 @@ def test_a_wrong_answer_is_a_call_in_the_language_and_a_kept_input_guards_its_fi
     assert farm.wait_until_alone(30) == []
 
 
+@pytest.mark.nightly_cases("rust", "go", "javascript")
 @pytest.mark.core_cases("c")
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
 def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted(tmp_path, library):
@@ -91,6 +92,14 @@ def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted
     assert farm.wait_until_alone(30) == []
 
 
+@pytest.mark.nightly_cases(
+    "rust-grow-memory",
+    "go-spin-hang",
+    "go-grow-memory",
+    "c-spin-hang",
+    "c-grow-memory",
+    "javascript-spin-hang",
+)
 @pytest.mark.parametrize(("function", "kind"), [("spin", "hang"), ("grow", "memory")])
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)
 def test_a_hang_and_too_much_memory_are_named_after_their_function(
@@ -109,6 +118,7 @@ def test_a_hang_and_too_much_memory_are_named_after_their_function(
     assert farm.wait_until_alone(30) == []
 
 
+@pytest.mark.nightly
 def test_each_panic_and_an_overflow_of_the_stack_are_crashes_of_their_own(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
     calls = 'check_order(sql);\n if sql.contains("1") { check_list(sql) }\n descend(sql);'
@@ -124,6 +134,7 @@ def test_each_panic_and_an_overflow_of_the_stack_are_crashes_of_their_own(tmp_pa
     assert all(name in title for name, title in zip(names, titles, strict=True)), titles
 
 
+@pytest.mark.nightly
 def test_a_panic_in_another_thread_is_a_crash(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
     call = "std::thread::scope(|scope| drop(scope.spawn(|| check_order(sql)).join()));"
@@ -144,6 +155,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", FAULTS)
 def test_each_target_passes_correct_code_and_shows_a_fault_as_calls(tmp_path, name):
     library, right, wrong, shown = FAULTS[name]
@@ -183,6 +195,7 @@ def test_a_run_without_its_time_is_a_mistake_in_the_glue(tmp_path):
     assert "reports the run 'a': let scheduler.runs return" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_node_that_declares_a_secret_has_to_check_it(tmp_path):
     farm = programs.project_of(tmp_path, programs.GOSSIP)
     glue = farm.project / "fuzz/fuzz_gossip.mjs"
@@ -239,6 +252,7 @@ def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_p
     assert "deep" in found(farm, "resp")[0]
 
 
+@pytest.mark.nightly
 def test_an_instrumented_program_guides_the_search(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
     hidden = 'if (!strncmp(sql, "zebrafinches", 12)) abort();'
@@ -264,6 +278,7 @@ def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
     assert (done.code, "zebrafinches" in done.stdout) == (1, True), done.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("heading", "language"),
     [("Go", "go"), ("TypeScript", "javascript"), ("Async Rust", "rust")],

@@ -86,6 +86,11 @@ def test_only_what_is_used_is_imported() -> None:
     assert "fuzzfarm.targets.toolkit.kinds" not in loaded
 
 
+@pytest.mark.nightly_cases(
+    "import fuzzfarm; fuzzfarm.Violation",
+    "from fuzzfarm.targets.toolkit import oracles",
+    "from fuzzfarm.targets.toolkit.oracles import Violation",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "source",

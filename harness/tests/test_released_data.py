@@ -70,7 +70,7 @@ def test_a_saved_contract_of_a_store_still_applies(tmp_path):
     assert (done.code, "length" in done.stdout) == (1, True), done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_crashes_of_a_normalizer_stay_with_the_bugs_of_their_inputs(tmp_path):
     farm = farm_of(tmp_path, "0.3-python")
     before = stored(farm, "literals")
@@ -78,7 +78,7 @@ def test_the_crashes_of_a_normalizer_stay_with_the_bugs_of_their_inputs(tmp_path
     assert all("given" in open_crash_of(farm, old).fingerprint for old in before)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("command", ["verify", "minimize"])
 def test_triage_follows_an_id_that_newer_rules_have_changed(tmp_path, command):
     farm = farm_of(tmp_path, "0.3-python")
@@ -110,6 +110,7 @@ def test_a_large_frame_and_a_long_select_keep_their_ids(tmp_path, selection):
     open_crash_of(farm, old)
 
 
+@pytest.mark.nightly_cases("rust", "c")
 @pytest.mark.integration
 @pytest.mark.core_cases("javascript")
 @pytest.mark.parametrize("language", programs.TOOLS)

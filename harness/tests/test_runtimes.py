@@ -53,6 +53,7 @@ def test_a_runtime_passes_until_it_loses_its_memory_limit(farm):
     assert "await runtime.deployWithLimits(" in done.stdout
 
 
+@pytest.mark.nightly
 def test_an_open_bug_of_one_limit_hides_no_other(farm):
     for edit in (NO_TIMEOUT, NO_MEMORY_LIMIT):
         programs.replace(farm.project / "index.mjs", *edit)
@@ -64,6 +65,7 @@ def test_an_open_bug_of_one_limit_hides_no_other(farm):
         assert symptom in " ".join((done.stdout + listed).split())
 
 
+@pytest.mark.nightly
 def test_the_suites_run_on_a_program(farm):
     done = farm.fuzz("run", "functions:stress", "--jobs", "1", "--scale", "0.1")
     assert "100 calls from 100 threads" in done.stdout, done.stdout + done.stderr
@@ -82,6 +84,7 @@ def test_concurrent_calls_that_hang_miss_their_threshold(farm):
     assert "10 calls are still running" in " ".join(done.stdout.split())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("target", ["functions", "wasm"])
 def test_the_gate_stops_a_lost_limit_and_passes_a_comment(farm, target):
     programs.git(farm.project, "add", ".")
@@ -97,6 +100,7 @@ def test_the_gate_stops_a_lost_limit_and_passes_a_comment(farm, target):
     assert done.code == 1, done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 @pytest.mark.alone
 def test_a_name_that_registers_twice_is_a_race(tmp_path):
     farm = programs.project_of(tmp_path, IN_RUST)

@@ -70,7 +70,7 @@ def found(farm, *inputs, executions):
     return {crash.title.split()[0]: crash for crash in store.crashes(open_home(farm.home))}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_report_is_a_crash_that_follows_the_code(shop):
     crashes = found(shop, b"raise", b"survive", executions=5)
     assert {name: it.state for name, it in crashes.items()} == dict.fromkeys(

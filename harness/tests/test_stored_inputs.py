@@ -62,6 +62,7 @@ def with_other_decisions(content, choices):
     return values + marker + base64.b64encode(choices_to_bytes(choices))
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("kit", "crash"), [("ranges", RANGES), ("quota", QUOTA)], ids=NARROWED)
 def test_a_converted_crash_fails_whatever_its_kit_generates(farm, kit, crash):
     assert all(witness.meaning for witness in verified(farm, crash).witnesses)
@@ -91,6 +92,7 @@ def test_decisions_of_an_edited_kit_are_not_tested(farm, kit, crash):
     assert (done.code, "--convert" in done.stdout) == (3, True), done.stdout
 
 
+@pytest.mark.nightly_cases("store-crash-d0cfa13529b1")
 @pytest.mark.parametrize(
     ("module", "crash"), [("ranges", RANGES), ("quota", QUOTA), ("store", STORE)]
 )

@@ -25,6 +25,9 @@ def test_engine(engine): pass
 """
 
 
+@pytest.mark.nightly_cases(
+    ". -m integration-selected1", ". -m core-selected2", ". -m nightly-selected3"
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "selected"),

@@ -161,6 +161,7 @@ def test_an_artifact_without_results_is_imported(tmp_path):
     assert imported(inputs.folder, tmp_path / "home") == []
 
 
+@pytest.mark.nightly_cases("mine--0 of 1 job passed, 1 failed-True")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "jobs", "total", "has_advice"),

@@ -207,7 +207,7 @@ def test_the_same_files_give_the_same_bytes(home, tmp_path):
     assert (plain.id in page, secret.id in page) == (True, False)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_incompressible_data_is_truncated_with_a_note(browser, home):
     noise = random.Random(1)
     steps = (noise.randbytes(4000).hex("\n", 200) for _ in range(300))

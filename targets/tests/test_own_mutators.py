@@ -90,7 +90,7 @@ def test_that_search_fails_for_a_tokenizer_that_raises(tmp_path):
     assert done.code == 1, done.stdout + done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("broken", BREAKS)
 def test_an_error_in_our_mutator_gives_a_warning_and_a_verdict(tmp_path, broken):
     breaking = f"import os\n{BREAKS[broken]}\nsetattr(kind, name, lambda *_: bytes(1 << 70))"

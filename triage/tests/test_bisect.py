@@ -100,7 +100,7 @@ def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     return code, shown.out, shown.err
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -124,7 +124,7 @@ def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     assert YANKED not in [line.partition(":")[0] for line in err.splitlines()]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_release_that_does_not_install_is_skipped(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -165,7 +165,7 @@ def test_pre_releases_are_tried_on_request(
     assert (record["last_good"], record["first_bad"]) == ("2.0rc1", "2.0")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_search_can_be_bounded(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

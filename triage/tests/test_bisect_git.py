@@ -69,6 +69,7 @@ def own(home: Home, project: pathlib.Path, source: pathlib.Path) -> Crash:
 HISTORY = [fizz.GOOD] * 6 + [fizz.UNFIT] + [fizz.BAD] * 10 + [fizz.GOOD] * 3
 
 
+@pytest.mark.nightly
 def test_names_the_commit_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -111,6 +112,7 @@ def test_a_tag_determines_where_the_search_begins(
     assert (record["first_bad"], record["first_fixed"]) == (commits[2], commits[3])
 
 
+@pytest.mark.nightly
 def test_source_that_is_not_built_is_searched_as_it_is(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

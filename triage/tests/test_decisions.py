@@ -92,6 +92,7 @@ def found(farm: Farm, hunted: Path) -> tuple[Home, Crash, Crash]:
     return home, number, known["KeyError in examples.fragile.subject.key"]
 
 
+@pytest.mark.nightly
 def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     """A crash is confirmed, then fixed when it stops failing, and regressed when it fails again."""
     home, number, _ = found(farm, hunted)

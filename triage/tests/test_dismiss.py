@@ -19,6 +19,7 @@ def test_sign(number):
 RUN = ("run", "test_lab.py", "--executions", "20", "--jobs", "1")
 
 
+@pytest.mark.nightly
 def test_a_wrong_test_does_not_hide_a_later_failure_of_its_assertion(tmp_path):
     (tmp_path / "pyproject.toml").touch()
     (tmp_path / "test_lab.py").write_text(SUITE.format([1, 0]))

@@ -95,6 +95,7 @@ def farm(tmp_path, monkeypatch):
     return Farm(tmp_path / ".fuzz", tmp_path)
 
 
+@pytest.mark.nightly
 def test_verdicts_and_exported_tests_follow_the_fix_and_not_the_edits(farm):
     (farm.project / "tests/conftest.py").write_text(CONFTEST)
     write(farm, is_edited=False, is_fixed=False)
@@ -140,6 +141,7 @@ def test_minimizing_keeps_the_cause_and_does_not_slip_into_another(farm):
         assert (result.data, result.failure.case.cause) == (kept, cause)
 
 
+@pytest.mark.nightly
 def test_every_example_of_a_crash_is_kept_patched_and_verified(farm):
     suite, library = farm.project / "tests/test_lab.py", farm.project / "lab.py"
     suite.write_text(TWO_TESTS)

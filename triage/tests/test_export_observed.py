@@ -63,6 +63,7 @@ FILES = {
 }
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("mode", FILES)
 def test_any_file_that_pytest_runs_is_exported(tmp_path, mode):
     settings = f'[tool.pytest.ini_options]\naddopts = "--import-mode={mode}"\n'
@@ -87,6 +88,7 @@ def test_any_file_that_pytest_runs_is_exported(tmp_path, mode):
     assert report.count("has no attribute 'missing'") == len(FILES[mode]), report
 
 
+@pytest.mark.nightly
 def test_a_crash_that_needs_earlier_examples_is_exported_with_a_warning(tmp_path):
     suite = (
         "import pytest\n"

@@ -116,7 +116,7 @@ def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.Monk
     )
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_dry_run_shows_the_issue_and_the_comment_that_are_then_sent(
     desk: Desk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -232,7 +232,7 @@ def test_updates_of_a_duplicate_go_to_the_original(desk: Desk) -> None:
     assert desk.ours == [(1, "closed"), (target, "open")]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     """The deferred crashes are listed and filed the next day, and none is filed twice."""
     for bug in range(5):
@@ -252,7 +252,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     assert len(desk.ours) == 4
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_uncertain_crash_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     """This covers new and flaky crashes, and targets that fail on purpose."""
     new = desk.seen(1, tries=0, failed=0)
@@ -282,6 +282,7 @@ BORDERS = [
 ]
 
 
+@pytest.mark.nightly_cases("native death")
 @pytest.mark.integration
 @pytest.mark.core_cases("path escape", "unknown target", "unknown check")
 @pytest.mark.parametrize(("changes", "why"), BORDERS)

@@ -82,6 +82,7 @@ def test_two_accounts_and_eight_machines_file_each_bug_once(
     assert sum(counts) == OCCURRENCES
 
 
+@pytest.mark.nightly_cases("CONTRIBUTOR", "COLLABORATOR")
 @pytest.mark.integration
 @pytest.mark.parametrize("role", ["NONE", "CONTRIBUTOR", "COLLABORATOR", "OWNER"])
 def test_the_role_of_another_account_makes_nothing_ours(

@@ -178,6 +178,7 @@ def nights(case: Case, folder: pathlib.Path) -> Iterator[Night]:
         yield Night(case, hub, folder)
 
 
+@pytest.mark.nightly
 def test_processes_of_one_machine_file_each_bug_once(tmp_path: pathlib.Path) -> None:
     """With one state directory and one lock, no server fault causes a duplicate issue."""
     with nights(Case(3, 30, processes=3, homes=1, apart=False), tmp_path) as night:

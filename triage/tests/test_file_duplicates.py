@@ -102,6 +102,7 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
     assert len(desk.hub.writes) == writes
 
 
+@pytest.mark.nightly_cases("octo/issues")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "repo",

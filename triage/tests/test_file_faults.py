@@ -22,6 +22,7 @@ FAULTS = ["502", "502 after", "reset", "reset after", "secondary", "garbage"]
 REQUESTS = ("GET hello", "POST labels", "POST issues", "POST comments", "PATCH 1")
 
 
+@pytest.mark.nightly_cases("502 after", "reset", "reset after", "secondary")
 @pytest.mark.integration
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_failed_write_is_done_once(desk: Desk, fault: str) -> None:
@@ -65,6 +66,10 @@ def test_a_lost_response_causes_no_duplicate(desk: Desk) -> None:
     assert "creating an issue: the request timed out" in err
 
 
+@pytest.mark.nightly_cases(
+    "POST issues-forbidden-2-needs write access to issues",
+    "GET labels-secondary-bare-3-past the limit of --seconds",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("where", "fault", "code", "words"),

@@ -203,6 +203,7 @@ def test_a_return_is_announced_while_other_crashes_keep_the_issue_open(desk):
     assert f"`{first.id}` is back" in desk.hub.comments_of(1)[-1]["body"]
 
 
+@pytest.mark.nightly_cases("names1-False")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("names", "files_fix"), [(["get"], False), (["get", "hget"], False), (["get", "hget"], True)]

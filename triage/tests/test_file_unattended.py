@@ -108,6 +108,14 @@ def test_a_group_closes_when_the_rest_is_fixed_and_a_person_can_reopen_it(desk):
     assert changes(desk) == []
 
 
+@pytest.mark.nightly_cases(
+    "False-1-job1-options1-",
+    "False-1-job2-options2-no job replays",
+    "False-1-job3-options3-",
+    "False-40-job4-options4-for a month",
+    "True-1-job5-options5-",
+    "True-1-job6-options6-no job replays",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("is_stored", "age_days", "job", "options", "reason"),

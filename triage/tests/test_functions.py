@@ -36,6 +36,7 @@ def test_an_exported_call_fails_until_the_input_is_rejected(tmp_path: pathlib.Pa
     assert test() == ""
 
 
+@pytest.mark.nightly
 def test_a_round_trip_keeps_its_oracle_in_all_commands(tmp_path: pathlib.Path) -> None:
     code = READ.format("pass") + WRITE
     farm = project_with(tmp_path, code.format("value.upper()"))
@@ -71,6 +72,7 @@ def test_a_function_is_bisected_verified_and_kept(tmp_path: pathlib.Path) -> Non
     assert " fixed: " in farm.triage("verify", crash, "--times", "1").stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("code", "error"),
     [

@@ -219,7 +219,7 @@ def test_the_printed_command_reproduces_the_crash_with_atheris(farm: Farm) -> No
     assert "IndexError" in done.stdout + done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("body", "error"),
     [

@@ -31,6 +31,13 @@ def home(
     return tmp_path / "home"
 
 
+@pytest.mark.nightly_cases(
+    "unchecked-%bA-A-memory",
+    "dies-%bA%bB-A-death",
+    "dies-%bB-B-death",
+    "endless-A%b-A-hang",
+    "threaded-%bA-A-exception",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "data", "left", "kind"),

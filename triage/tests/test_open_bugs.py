@@ -75,7 +75,7 @@ def farm_with(project, suite):
     return Farm(project / ".fuzz", project)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_exported_marks_tolerate_only_their_crashes_until_the_fix(tmp_path):
     farm = farm_with(tmp_path, SUITE)
     assert farm.fuzz(*RUN).code == 1

@@ -171,7 +171,7 @@ def test_a_go_input_follows_the_order_of_the_parameters(tmp_path):
     assert stored_order.adapted(stored, new)[0] == b"go test fuzz v1\nint(2)\nint(1)\n"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_crashes_follow_their_tests_and_parameters(farm):
     tests, options = farm.project / "tests", ("--executions", "200", "--jobs", "1")
     write(tests / "test_old.py", SUITE, is_edited=False)
@@ -202,7 +202,7 @@ def test_crashes_follow_their_tests_and_parameters(farm):
     assert "no longer gives it the stored parameters" in left.gap.reason, done
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_is_verified_after_the_selected_file_has_moved(farm):
     write(farm.project / "test_old.py", SUITE, is_edited=False)
     farm.fuzz("run", "test_old.py::test_old", "--executions", "5", "--jobs", "1")

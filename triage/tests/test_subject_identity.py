@@ -216,6 +216,7 @@ def resolve(root, url_path):
 """
 
 
+@pytest.mark.nightly
 def test_all_commands_follow_a_subject(tmp_path):
     files = {"depot/__init__.py": "", "depot/disk.py": RESOLVER, ".gitignore": "__pycache__"}
     root = write(tmp_path / "project", files | setting("depot.disk:resolve", target="path"))

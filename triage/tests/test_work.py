@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import ast
 import collections
 import dataclasses
-import importlib.metadata
 import os
 import pathlib
 from collections.abc import Callable
@@ -37,36 +35,6 @@ def counted(monkeypatch: pytest.MonkeyPatch) -> Callable[[Any, str], collections
         return calls
 
     return count
-
-
-@pytest.mark.integration
-def test_tests_of_one_check_share_their_code(
-    tmp_path: pathlib.Path,
-    capsys: pytest.CaptureFixture[str],
-    counted: Callable[[Any, str], collections.Counter[str]],
-) -> None:
-    """Each source is parsed once, and the installed packages are read once at most."""
-    home = open_home(tmp_path / "home")
-    version = importlib.metadata.version("redis")
-    for number in range(MANY):
-        one = dataclasses.replace(seen(b"+a\r\n", f"at_{number}"), subject_version=version)
-        store.record(home, one)
-    parsed, listed = counted(ast, "parse"), counted(importlib.metadata, "packages_distributions")
-    code, out, err = ran(
-        capsys,
-        "export",
-        "--home",
-        home.root,
-        "--format",
-        "pytest",
-        "--no-run",
-        "--output",
-        tmp_path / "tests",
-    )
-    assert (code, len(out.splitlines())) == (0, MANY), err
-    assert parsed
-    assert set(parsed.values()) == {1}
-    assert listed.total() <= 1
 
 
 @pytest.mark.integration

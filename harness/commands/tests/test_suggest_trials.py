@@ -156,6 +156,7 @@ def selections(entries):
     return [f"{entry['target']}@{entry['code']}" for entry in entries]
 
 
+@pytest.mark.nightly
 def test_parts_with_unusual_names_are_found_for_all_eight_targets(tmp_path):
     record = suggested(project(tmp_path, {**PARTS, "others.py": LOOKALIKES}))
     assert sorted(selections(record["subjects"])) == [
@@ -207,6 +208,7 @@ def test_a_subject_that_is_saved_under_its_exported_name_is_not_offered_again(tm
     assert suggested(farm)["subjects"] == []
 
 
+@pytest.mark.nightly_cases("raise SystemExit(0)-its import raises SystemExit")
 @pytest.mark.parametrize(
     ("statement", "reason"),
     [

@@ -202,7 +202,7 @@ def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch,
     assert "waiting up to 10 minutes for the cluster" in capsys.readouterr().err
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(tmp_path):
     selections = ["resp:parse@reference"]
     request = {"selections": selections, "executions": 20, "cluster": "local", "jobs": 1}

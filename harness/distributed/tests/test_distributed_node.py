@@ -210,7 +210,7 @@ def test_a_crash_that_another_node_confirmed_is_not_replayed(new_node):
     assert len(after["runs"]) == 2
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.usefixtures("unscaled_deadlines")
 def test_the_lease_pauses_then_stops_then_expires(new_node):
     node = new_node("many0")

@@ -376,7 +376,7 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
     assert tuple(map(len, local)) == (1, 2)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_cluster_check_lists_nodes_and_jobs(project):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})

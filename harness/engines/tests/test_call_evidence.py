@@ -24,6 +24,7 @@ def kernel(frame: types.FrameType) -> str:
 """
 
 
+@pytest.mark.nightly_cases("no arguments")
 @pytest.mark.core_cases("package")
 @pytest.mark.parametrize(
     ("code", "command", "reason"),

@@ -211,7 +211,7 @@ def test_no_code_looks_up_a_setting_of_a_subject_by_its_key():
     assert [path for path in sources if lookup.search(path.read_text("utf-8"))] == []
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_only_engines_test_the_kind_of_a_check():
     names = {kind.__name__ for kind in KINDS}
     found = set()

@@ -58,6 +58,9 @@ FILES = {
 }
 
 
+@pytest.mark.nightly_cases(
+    "front-variables0", "fuzz_size.py-variables2", "test_size.py-variables3", "web:app-variables5"
+)
 @pytest.mark.parametrize(
     ("selection", "variables"),
     [

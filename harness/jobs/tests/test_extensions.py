@@ -127,7 +127,7 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
     assert sanitized_libraries.instrumented(__file__) is None
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
     """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
     name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcdefgh")
@@ -140,7 +140,7 @@ def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm
     assert not any(data.startswith(b"x") for data in kept)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
     """Only the mutator can make the input, which overflows a small block of Python's allocator."""
     (farm.project / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["mine"]\n', "utf-8")
@@ -262,7 +262,7 @@ def test_the_compiler_does_not_join_two_aborts(farm: Farm) -> None:
     assert " in reject_digits" in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
     """The flag applies as it does under atheris."""
     name = only_seeds(farm, b"m")
@@ -271,7 +271,7 @@ def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
     assert (done.code, "out-of-memory in run" in done.stdout) == (1, True), done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_release_is_located_by_its_package_and_file(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

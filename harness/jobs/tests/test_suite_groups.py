@@ -108,6 +108,7 @@ def test_a_file_that_fails_in_the_collection_affects_only_its_own_job(tmp_path):
     assert starts_of_pytest(farm) == 3
 
 
+@pytest.mark.nightly_cases("exits")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "is_tested"),

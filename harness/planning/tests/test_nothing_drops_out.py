@@ -89,7 +89,7 @@ def keep(farm, selection, *decision):
     return crash, kept
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_change_that_breaks_an_import_gives_no_verdict(farm):
     git(farm.project, "mv", "pairs.py", "couples.py")
     done = gate(farm)
@@ -99,7 +99,7 @@ def test_a_change_that_breaks_an_import_gives_no_verdict(farm):
     assert gate(farm).code == 0
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_new_harness_and_one_that_loses_its_requirement_must_load(farm):
     write(farm, "fuzz/fuzz_new.py", harness("not_installed", "not_installed.f(data)"))
     assert gate(farm).code == 3
@@ -148,7 +148,7 @@ def test_a_function_and_a_target_of_the_base_must_still_run(farm):
     assert (done.code, "rows:" in line, "pairs:parse" in line) == (3, True, True)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_target_that_cannot_be_loaded_is_owed_unless_the_base_has_it_too(farm):
     add_settings(farm, 'targets = ["prices"]\n')
     write(farm, "prices/__init__.py", "import renamed_helper\n")
@@ -208,7 +208,7 @@ def test_regression_inputs_that_nothing_replays_give_no_verdict(farm):
     assert (done.code, crash in done.stdout) == (3, True)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     shutil.rmtree(farm.project / "fuzz")
     write(farm, "test_pairs.py", TEST)

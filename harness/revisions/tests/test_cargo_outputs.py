@@ -161,7 +161,7 @@ def test_the_gate_does_not_compile_the_dependencies_of_a_cargo_fuzz_target(tmp_p
     assert (tmp_path / "engine/builds").read_text() == "built\n"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_program_of_a_crate_without_dependencies_is_kept_without_cargo_s_files(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
     programs.commit(farm)

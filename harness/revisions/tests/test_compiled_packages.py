@@ -26,6 +26,7 @@ def library(value):
     return {"lib/go.mod": MODULE.format("lib"), "lib/lib.go": source}
 
 
+@pytest.mark.nightly_cases("relative")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "layout", ["relative", "absolute", "ignored vendor", "added vendor", "go.work", "GOWORK"]

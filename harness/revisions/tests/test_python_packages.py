@@ -166,6 +166,7 @@ def contents(*folders):
     return {file: file.read_bytes() for file in files}
 
 
+@pytest.mark.nightly_cases("pdm", "pdm-pylock", "pipenv")
 @pytest.mark.integration
 @pytest.mark.core_cases("uv", "pins")
 @pytest.mark.parametrize("form", FORMS)
@@ -179,6 +180,7 @@ def test_the_base_gets_the_locked_release_from_the_locked_index(shop, form):
     }
 
 
+@pytest.mark.nightly_cases("pdm", "pdm-pylock")
 @pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 def test_the_package_manager_shows_an_upgrade_that_is_not_installed(shop, form):
@@ -366,6 +368,7 @@ def test_a_missing_package_manager_is_named(shop, monkeypatch):
         shop.of_base()
 
 
+@pytest.mark.nightly_cases("run rows:first --same-as rows:first@HEAD")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "words", ["diff HEAD rows:first", "run rows:first --same-as rows:first@HEAD"]
@@ -376,7 +379,7 @@ def test_a_comparison_shows_what_an_upgrade_alone_changes(shop, words):
     assert (done.code, "IndexError" in done.stdout) == (1, True), done
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisect_finds_the_commit_that_has_only_changed_the_lock_file(shop):
     write(shop.tree, {".gitignore": "__pycache__\n"})
     shop.upgrade("uv")
@@ -417,7 +420,7 @@ def test_a_package_that_was_installed_from_the_repository_comes_from_the_base(
         assert run(app, sys.executable, "-c", "import own; print(own.VALUE)") == "base"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_fails_for_a_change_that_breaks_an_installed_workspace_package(tmp_path):
     correct = "def first(text):\n    return text[:1]\n"
     library = "import own\n\ndef first(text: str):\n    return own.first(text)\n"

@@ -194,7 +194,7 @@ def test_replays_end_soon_unless_they_decide_the_result_of_a_whole_run(monkeypat
     assert extra.is_over(**state)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_hang_that_began_before_the_end_is_found(farm):
     selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\nwhile True: pass")
     done = run_until_marked(farm, selection, "-timeout=2")

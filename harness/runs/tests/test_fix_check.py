@@ -39,6 +39,7 @@ def forget_witnesses(farm, crash):
     store.change(Home(farm.home), crash, lambda known: dataclasses.replace(known, witnesses=()))
 
 
+@pytest.mark.nightly_cases("test_rows.py", "rows")
 @pytest.mark.parametrize("selection", ["fuzz_rows.py", "test_rows.py", "rows"])
 def test_only_a_whole_fix_is_accepted(tmp_path, selection):
     farm = committed(tmp_path, FILES)

@@ -49,6 +49,7 @@ UNHEALTHY = {
 }
 
 
+@pytest.mark.nightly_cases("broken check", "broken property", "all rejected")
 @pytest.mark.integration
 @pytest.mark.core_cases("misspelt module")
 @pytest.mark.parametrize("name", UNHEALTHY)

@@ -87,6 +87,7 @@ def measured(farm):
     return [each for file in files for each in feature_files.decode(file.read_bytes()).inputs]
 
 
+@pytest.mark.nightly_cases("test_box.py::test_read-on", "test_box.py::test_read-off")
 @pytest.mark.parametrize("atheris", ["on", "off"])
 @pytest.mark.parametrize("selection", ["box:read", "test_box.py::test_read"])
 def test_another_machine_has_all_branches_without_replaying(farm, tmp_path, selection, atheris):
@@ -104,6 +105,7 @@ def test_another_machine_has_all_branches_without_replaying(farm, tmp_path, sele
     assert len([*remote.glob("*.features")]) == 1
 
 
+@pytest.mark.nightly_cases("test_box.py::test_fragile")
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
 def test_a_known_crash_is_accounted_for_without_a_clean_process(farm, selection):
     assert farm.fuzz("run", selection, "--executions", "1000").code == 1
@@ -129,6 +131,7 @@ def test_after_a_change_only_a_crash_that_looks_different_is_examined(farm, chan
     assert bool(replayers) == is_examined
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
 def test_a_run_with_a_time_limit_notices_a_fix(farm, selection):
     assert farm.fuzz("run", selection, "--executions", "1000").code == 1
@@ -138,6 +141,9 @@ def test_a_run_with_a_time_limit_notices_a_fix(farm, selection):
     assert crash.state == "fixed"
 
 
+@pytest.mark.nightly_cases(
+    "6-True-test_box.py::test_fragile", "9999999-False-test_box.py::test_fragile"
+)
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
 @pytest.mark.parametrize(("limit", "fails"), [("6", True), ("9999999", False)])
 def test_a_known_crash_whose_example_passes_is_examined_again(farm, selection, limit, fails):

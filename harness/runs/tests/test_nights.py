@@ -81,6 +81,7 @@ def test_the_corpus_and_the_history_outlast_a_broken_commit(tmp_path):
     ]
 
 
+@pytest.mark.nightly
 def test_the_inputs_for_deleted_code_leave_after_several_runs(tmp_path):
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"one": Example(READER)}))
     (source,) = (path for path in farm.project.rglob("*.py") if BRANCHES in path.read_text())

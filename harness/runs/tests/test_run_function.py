@@ -182,6 +182,7 @@ def test_a_run_that_is_stopped_at_once_has_a_first_and_a_last_event() -> None:
     assert received[-1]["exit_code"] == 130
 
 
+@pytest.mark.nightly_cases("raise")
 @pytest.mark.parametrize("how", ["break", "raise", "close"])
 def test_leaving_early_cleans_up(farm: Farm, how: str) -> None:
     if how == "close":

@@ -70,7 +70,7 @@ def test_only_a_crowded_run_of_several_targets_is_short(targets, changes, is_sho
     assert short_runs.is_short([job_of(name).job for name in targets], options) is is_short
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_all_eight_targets_have_a_row_and_the_first_does_not_take_all_slots(tmp_path):
     farm = Farm(tmp_path / "home", ROOT)
     done = farm.fuzz("run", *EIGHT, "--seconds", "15", "--jobs", "2", "--fail-on", "nothing")

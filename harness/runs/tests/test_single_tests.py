@@ -75,7 +75,7 @@ def cases_with(result, junit):
     return {case.get("name").rpartition("::")[2] for case in cases}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_stops_for_the_tests_that_pytest_newly_fails(tmp_path):
     files = {"test_other.py": "import lab\nassert lab.IS_BROKEN\n", "test_old.py": "import gone\n"}
     farm, junit = repository(tmp_path, FILES | files), tmp_path / "junit.xml"
@@ -108,7 +108,7 @@ def test_a_run_without_guidance_stops_for_the_same_tests(tmp_path):
     assert (done.code, untested(done)) == (3, stopping | {"test_skipped": 0})
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_that_only_a_replay_shows_fails_its_test_in_all_outputs(tmp_path):
     suite = """\
 from hypothesis import given, strategies as st

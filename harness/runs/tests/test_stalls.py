@@ -115,7 +115,7 @@ def run_impatiently(project, monkeypatch):
     return farm, farm.fuzz("run", "mine", "--executions", "5000", "--jobs", "1")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_job_with_an_endless_mutator_is_not_tested(tmp_path, monkeypatch):
     checks = "{'c': Fuzz('mine.code:check', 'c', mutate='mine.code:mutate', timeout_s=0.5)}"
     farm, done = run_impatiently(write_target(tmp_path, checks, ENDLESS_MUTATOR), monkeypatch)

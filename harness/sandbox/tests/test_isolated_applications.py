@@ -96,6 +96,7 @@ def store(tmp_path):
         yield str(port), client
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("is_portable", [False, True], ids=["linux", "portable"])
 def test_no_form_of_a_blocked_call_is_a_bug(project, store, tmp_path, is_portable):
     port, client = store

@@ -141,7 +141,7 @@ def test_an_error_from_the_sandbox_is_no_crash_and_a_mostly_blocked_job_does_not
     assert notes(project) == "precious"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @needs_landlock
 def test_every_command_that_runs_the_code_confines_it(tmp_path):
     check = f"os.system(f'echo lost > {{PROJECT}}/notes')\n{QUIET_DAMAGE}\nraise KeyError(data)"

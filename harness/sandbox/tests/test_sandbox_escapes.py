@@ -210,6 +210,7 @@ def test_connections_beyond_loopback_are_blocked_and_reported(tmp_path, mode):
     assert not run.of("CrashFound")
 
 
+@pytest.mark.nightly_cases("-network = false-False")
 @pytest.mark.core_cases("--True")
 @pytest.mark.parametrize(
     ("declared", "settings", "allowed"),

@@ -73,6 +73,7 @@ def add_settings(farm, text):
         file.write(text)
 
 
+@pytest.mark.nightly_cases("udp", "child")
 @pytest.mark.core_cases("tcp")
 @pytest.mark.parametrize("server", SENDING, indirect=True)
 def test_a_suggested_command_reaches_no_server_whatever_the_settings_allow(farm, server):
@@ -164,6 +165,7 @@ def test_isolation_is_rejected_for_a_selection_that_would_ignore_it(farm):
     assert (done.code, "and not to resp" in done.line) == (2, True)
 
 
+@pytest.mark.nightly
 def test_a_crash_is_minimized_although_its_module_starts_a_thread(farm):
     """Such a process cannot fork, so it starts anew, and confines itself a second time."""
     (farm.project / "rows/__init__.py").write_text(

@@ -241,7 +241,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     assert re.search(r"corpus minimized: [\d,]+ removed, [\d,]+ inputs left", output)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
     """Measured inputs are not run again, and no needed input is lost."""
     backlog.fill(stored(MANY))

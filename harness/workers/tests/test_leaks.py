@@ -80,6 +80,7 @@ FURTHER = ("objects", "table of all inputs")
 """The leaks that combine an engine and a resource that the others cover."""
 
 
+@pytest.mark.nightly_cases("test cases", "threads")
 @pytest.mark.parametrize(
     "name",
     [pytest.param(name, marks=pytest.mark.nightly) if name in FURTHER else name for name in LEAKS],
@@ -99,6 +100,7 @@ def test_a_leak_is_one_crash_with_its_growth_and_line_and_the_job_continues(tmp_
     assert run.of("WorkerDied") == run.of("JobNotTested") == []
 
 
+@pytest.mark.nightly
 def test_a_leak_is_found_before_memory_runs_out_and_is_fixed_by_a_bound(tmp_path):
     project = write_target(tmp_path, FUZZ, MEMORY)
     run = project.run("mine", executions=300)

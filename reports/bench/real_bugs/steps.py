@@ -30,9 +30,12 @@ _OTHER_LIMIT_S: Final = 600.0
 _TIMED_BUILD: Final = """\
 #!/bin/sh
 [ "$1" = build ] || exec {tool} "$@"
-{tool} "$@"; code=$?; times >> {log}; exit $code
+{tool} "$@"; code=$?; command times 2>/dev/null >> {log}; exit $code
 """
-"""A wrapper of `cargo` or `go` that logs the CPU time of each build, also that of the base."""
+"""A wrapper of `cargo` or `go` that logs the CPU time of each build.
+
+The base is built in the sandbox, where the log is read-only. That must not fail its build.
+"""
 
 
 class Result(NamedTuple):
@@ -140,7 +143,9 @@ def _metered(
         return sum(60 * int(minutes) + float(seconds) for minutes, seconds in times)
 
     venv = checkout.cache.environment(checkout.entry)
-    variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
+    # PYTHONPATH may lead to this installation, which would then replace the measured one.
+    own = ("FUZZ_HOME", "PYTHONPATH")
+    variables = {name: value for name, value in os.environ.items() if name not in own}
     variables["PATH"] = os.pathsep.join((str(venv / "bin"), str(wrappers), os.environ["PATH"]))
     variables |= {
         "VIRTUAL_ENV": str(venv),

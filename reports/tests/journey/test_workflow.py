@@ -26,12 +26,11 @@ def nightly_workflow(project, option):
     return yaml.safe_dump(workflow, sort_keys=False)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("option", "job"),
-    [
-        pytest.param("", "fuzz", id="single", marks=pytest.mark.integration),
-        pytest.param("--matrix", "sql", id="matrix", marks=pytest.mark.nightly),
-    ],
+    [("", "fuzz"), ("--matrix", "sql")],
+    ids=["single", "matrix"],
 )
 def test_a_panic_is_filed_and_only_a_fix_that_builds_closes_it(tmp_path, option, job):
     require("git", *ROW.programs)

@@ -70,6 +70,9 @@ def test_a_correct_runtime_passes(target, code):
     assert own_code.failures(target, code, executions=150) == {}
 
 
+@pytest.mark.nightly_cases(
+    "functions-Runtime-accepts-anything-rule0", "functions-Runtime-removes-prefix-rule2"
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(("target", "code", "bug", "rule"), BUGS)
 def test_a_bug_breaks_its_rule(monkeypatch, target, code, bug, rule):

@@ -24,6 +24,7 @@ def test_the_adapter_declares_the_features_of_the_reference():
     assert wrapped().features == FEATURES
 
 
+@pytest.mark.nightly_cases("rumours-without-end", "tells-all-at-once", "keeps-who-has-left")
 @pytest.mark.integration
 @pytest.mark.parametrize("name", SHOWN)
 def test_a_story_fails_only_with_its_injected_bug(name):

@@ -26,6 +26,7 @@ def found_with(bug, node, declarations, steps, request):
     return found
 
 
+@pytest.mark.nightly_cases("value-ValueError-Streams", "own-ProtocolError-Plain")
 @pytest.mark.integration
 @pytest.mark.parametrize("node", ALL)
 @pytest.mark.parametrize(

@@ -41,6 +41,7 @@ def test_a_run_ends_soon_when_its_server_is_gone(tmp_path, number: signal.Signal
     assert "does not answer any more; start it again" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_server_that_starts_to_reject_writes_is_not_a_finding(tmp_path) -> None:
     """This happens when its disk is full or its replicas are gone."""
     server = subjects.judge()

@@ -91,6 +91,7 @@ def test_a_crash_of_the_former_machine_replays_until_it_is_fixed(tmp_path, name)
     assert fixed.code == 0, fixed.stdout + fixed.stderr
 
 
+@pytest.mark.nightly
 def test_a_corpus_of_the_former_machine_finds_its_crash_under_the_same_id(tmp_path):
     stored = STORED["Expiring"]
     farm = farm_with(tmp_path, STORE.replace(*stored["bug"]))
@@ -103,6 +104,7 @@ def test_a_corpus_of_the_former_machine_finds_its_crash_under_the_same_id(tmp_pa
     assert list(farm.crashes) == [stored["facts"]["id"]]
 
 
+@pytest.mark.nightly
 def test_a_run_leaves_a_lazy_global_alone_and_names_an_unknown_method(tmp_path):
     buggy = STORE.replace(*STORED["Store"]["bug"])
     farm = farm_with(tmp_path, f"import os\n{buggy}{LAZY_GLOBAL}")
@@ -113,6 +115,7 @@ def test_a_run_leaves_a_lazy_global_alone_and_names_an_unknown_method(tmp_path):
     assert "bump(), which the run never called" in done.stdout
 
 
+@pytest.mark.nightly
 def test_every_run_shows_a_question_once_and_has_it_in_its_events(tmp_path):
     farm = farm_with(tmp_path, LEASING, "concurrent = true")
     for _ in range(2):
@@ -135,6 +138,7 @@ def test_a_method_of_the_selection_is_saved(tmp_path):
     assert "incr" in saved["provides"]
 
 
+@pytest.mark.nightly
 def test_the_cases_of_the_named_check_count_for_its_feature(tmp_path):
     farm = farm_with(tmp_path, STORE, 'methods = { touch = "" }')
     done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "150")
@@ -145,6 +149,7 @@ def test_the_cases_of_the_named_check_count_for_its_feature(tmp_path):
     assert (result["verdict"], result["cases"] > 150) == ("holds", True)
 
 
+@pytest.mark.nightly
 def test_naming_the_check_finds_a_race_that_replays_and_blocks_the_feature(tmp_path):
     farm = farm_with(tmp_path, STORE, 'methods = { incr = "bump", touch = "" }')
     done = farm.fuzz("run", "kv:concurrent", *BRIEFLY, "40", "-v")

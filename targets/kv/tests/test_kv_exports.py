@@ -121,6 +121,7 @@ def switch(module, bug):
     return {f"{module.__name__}.BUGS": {bug}}
 
 
+@pytest.mark.nightly
 def test_the_faults_of_the_reference(tmp_path):
     bugs = [
         exported(ReferenceStore, declarations, fault, exports.planted(fault))
@@ -139,6 +140,7 @@ def test_the_bugs_in_the_usual_operations(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 def test_the_bugs_that_confuse_similar_keys(tmp_path, monkeypatch):
     def search_each_set(machine):  # Hypothesis's own search rarely changes a first choice
         for keys in SIMILAR_KEYS:
@@ -174,6 +176,7 @@ def test_a_fix_may_reject_the_unusual_data_of_any_step(tmp_path, monkeypatch):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 def test_the_bugs_in_stores_of_other_shapes(tmp_path):
     bugs = [
         exported(code, declarations, bug, switch(own, bug), keys)
@@ -185,6 +188,7 @@ def test_the_bugs_in_stores_of_other_shapes(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 def test_every_way_of_reading_the_clock_is_replaced(tmp_path, monkeypatch):
     surroundings.install()  # a run does that before it imports the code
     monkeypatch.setattr(clocks.ClassAttribute, "now", staticmethod(time.monotonic))
@@ -206,6 +210,7 @@ def test_every_way_of_reading_the_clock_is_replaced(tmp_path, monkeypatch):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 @pytest.mark.skipif(not threads.can_choose_switches(), reason="needs Linux")
 def test_the_races(tmp_path):
     bugs = []

@@ -37,6 +37,7 @@ def fuzz(folder, changed, *arguments):
     return project.farm.fuzz(*arguments, "--jobs", "1")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("source", "code"), [(STALE, 1), (STORE, 0), (LASTING, 0)], ids=("stale", "expired", "lasting")
 )
@@ -47,6 +48,7 @@ def test_the_machine_reports_only_the_stale_value(tmp_path, source, code):
     assert ("ttl=0" in done.stdout) == bool(code)
 
 
+@pytest.mark.nightly
 def test_the_gate_fails_once_for_the_stale_value(tmp_path):
     done = fuzz(tmp_path, STALE, "gate", "kv", "--base", "HEAD", "--executions", "20")
 
@@ -55,6 +57,7 @@ def test_the_gate_fails_once_for_the_stale_value(tmp_path):
     assert "failed: 1 new crash," in done.stdout
 
 
+@pytest.mark.nightly
 def test_another_meaning_of_zero_is_only_shown(tmp_path):
     done = fuzz(tmp_path, LASTING, "gate", "kv", "--base", "HEAD", "--executions", "20")
 

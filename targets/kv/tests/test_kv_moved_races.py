@@ -51,6 +51,7 @@ LOCKED = """with contextlib.ExitStack() as stack:
             return vendor_tools.bump(self.rows, key, by)"""
 
 
+@pytest.mark.nightly
 def test_only_a_lock_fixes_a_race_that_moves_to_another_module_or_a_library(tmp_path):
     project, installed = tmp_path / "project", tmp_path / "site-packages"
     for folder, name in ((project, "helpers.py"), (installed, "vendor_tools.py")):

@@ -50,12 +50,27 @@ def search(code, declarations="", examples=60):
     machines.run(machine_of("kv", code, declarations)[0], examples, 1)
 
 
+@pytest.mark.nightly_cases(
+    "Cache-",
+    "Cache-provides=set-many",
+    "Recent-capacity=4&evicts=lru",
+    "Journal-persistent=true",
+    "InThread-",
+    "WithTimerThreads-",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(("code", "declarations"), BUGS)
 def test_a_correct_store_passes(code, declarations):
     search(code, declarations)
 
 
+@pytest.mark.nightly_cases(
+    "Recent-capacity=4-read-is-no-use",
+    "Recent-capacity=4&evicts=fifo-read-is-no-use",
+    "Journal--forgets-deletions",
+    "Journal-persistent=true&buffered=true-buffers",
+    "Cache-methods.pop=-pop-keeps",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations", "behavior"),
@@ -178,7 +193,7 @@ def test_a_lazy_global_is_not_touched(monkeypatch):
     assert stores.LazySettings.accesses == 0
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_repeated_writes_are_a_small_share_of_the_calls(monkeypatch):
     counts = collections.Counter()
     repeat = StoreSteps.repeat

@@ -236,6 +236,16 @@ def search(code, declarations="", examples=40):
     machines.run(machine(jobs("kv", code, declarations)[1]), examples, 1)
 
 
+@pytest.mark.nightly_cases(
+    "Lazy-precision=0",
+    "WithTimers-",
+    "Small-capacity=4",
+    "Fleeting-lifetime=30",
+    "InMilliseconds-",
+    "WithDurations-",
+    "WithDeadlines-",
+    "released-",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),

@@ -60,6 +60,9 @@ def open_pair():
         yield open_pair
 
 
+@pytest.mark.nightly_cases(
+    "own-words-command", "own-words-address", "closes-command", "no-pipelines-command"
+)
 @pytest.mark.integration
 @pytest.mark.parametrize("attach", [False, True], ids=["command", "address"])
 @pytest.mark.parametrize("quirk", ["plain", "own-words", "closes", "no-pipelines"])

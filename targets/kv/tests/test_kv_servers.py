@@ -354,6 +354,7 @@ def write_server(project, options):
     (project / "server.py").write_text(PROGRAM.read_text().replace("sys.argv[2:]", repr(options)))
 
 
+@pytest.mark.nightly
 def test_every_output_shows_the_same_commands(tmp_path):
     farm = project_with(tmp_path, ["bugs=rename-deletes"])
     summary = farm.hunt("run", "kv:machine@mine", "--jobs", "1", crashes=1).stdout
@@ -374,6 +375,7 @@ def test_every_output_shows_the_same_commands(tmp_path):
     assert not re.search(r"Draw \d", verbose + json.dumps(farm.crashes))
 
 
+@pytest.mark.nightly
 def test_silent_deaths_are_grouped_by_their_commands(tmp_path):
     farm = project_with(tmp_path, ["exits=GETSET,SETNX"])
     farm.hunt("run", "kv:machine@mine", "--jobs", "1", crashes=2)
@@ -386,6 +388,7 @@ def test_silent_deaths_are_grouped_by_their_commands(tmp_path):
         assert f"end with exit 7, and need {name}" in listed
 
 
+@pytest.mark.nightly
 def test_the_gate_stops_a_new_race_although_another_is_open(tmp_path):
     farm = project_with(tmp_path, ["clients=3", "races=GETSET"])
     git(farm.project, "init", "-q")

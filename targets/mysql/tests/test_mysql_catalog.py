@@ -45,7 +45,7 @@ def test_each_spelling_shows_its_form(form):
         assert form in look_up(text).forms, text
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_no_combination_of_forms_changes_the_kind():
     for kind, text in generated(5000):
         assert getattr(look_up(text), "kind", None) is kind, text

@@ -168,6 +168,7 @@ def test_a_wrong_part_is_found_although_some_cases_are_excused(rule, excuse, cod
     assert counts[rule.key_of(excuse)] > before
 
 
+@pytest.mark.nightly_cases("router-expected3")
 @pytest.mark.parametrize(
     ("code", "expected"),
     [

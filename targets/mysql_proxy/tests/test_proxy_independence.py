@@ -276,6 +276,7 @@ def test_a_stream_is_shown_without_its_innocent_clients(relay):
     assert lines[-1] == "(the connection is lost)"
 
 
+@pytest.mark.nightly
 def test_a_new_bug_is_new_although_a_suite_has_stored_a_lost_connection(servers, tmp_path):
     command = [sys.executable, RELAY, "{port}", "{primary_port}", "options.json"]
     (tmp_path / "pyproject.toml").write_text(

@@ -27,6 +27,7 @@ SAMPLES = [
 ]
 
 
+@pytest.mark.nightly
 def test_the_injected_bugs(tmp_path):
     bugs = exports.of_faults("path", resolve, NEEDS)
     assert exports.wrong_verdicts(tmp_path, bugs) == []

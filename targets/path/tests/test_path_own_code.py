@@ -88,6 +88,7 @@ def test_a_correct_resolver_passes(code, declarations):
     assert failures("path", code, declarations) == {}
 
 
+@pytest.mark.nightly_cases("decodes_twice--serve: the name of a file gives another path")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations", "key"),

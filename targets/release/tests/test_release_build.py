@@ -56,7 +56,7 @@ def here(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Pat
     return folder
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) -> None:
     mine = project()
     assert re.match(
@@ -74,7 +74,7 @@ def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) 
     assert build.check(b"tests", mine).startswith("1 passed")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_tool_runs_without_the_users_folder_of_tools(
     here: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -52,6 +52,7 @@ def test_the_reference_keeps_all_declarations():
         assert not first_findings.search("resp", reference_parser, "linear", REFERENCE, data)
 
 
+@pytest.mark.nightly
 def test_each_injected_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
     bugs = []
     for name in TARGET.faults:
@@ -64,6 +65,7 @@ def test_each_injected_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 def test_each_planted_bug_has_a_test_with_the_verdict_of_the_replay(tmp_path, monkeypatch):
     bugs = []
     module = own_parsers.__name__

@@ -31,6 +31,7 @@ SHAPES = [
 ]
 
 
+@pytest.mark.nightly_cases("from_asyncio", "OnStream.read")
 @pytest.mark.integration
 @pytest.mark.parametrize("code", SHAPES, ids=lambda code: code.__qualname__)
 def test_a_correct_parser_passes_and_a_wrong_value_is_found(code, monkeypatch):

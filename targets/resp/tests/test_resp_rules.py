@@ -53,6 +53,7 @@ def test_each_rule_has_a_wrong_parser():
     assert {*BROKEN, rules.REPEATED_KEYS, rules.ATTRIBUTES} == set(table)  # see below for those
 
 
+@pytest.mark.nightly_cases("max-depth")
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)
 def test_a_wrong_parser_breaks_its_rule(rule, monkeypatch):
     bugs, declarations = BROKEN[rule]
@@ -62,6 +63,7 @@ def test_a_wrong_parser_breaks_its_rule(rule, monkeypatch):
     )
 
 
+@pytest.mark.nightly_cases("like_a_client", "with_offsets")
 @pytest.mark.parametrize("code", STYLES)
 def test_a_correct_parser_shows_all_types_and_passes(code):
     assert SAMPLES.keys() - adapted(code).style.forms == {"inline"}

@@ -127,6 +127,7 @@ def farm_with_bug(folder, name):
     return Farm(folder / "home", folder)
 
 
+@pytest.mark.nightly_cases("Scheduler")
 @pytest.mark.core_cases("Pausing")
 @pytest.mark.parametrize("name", STORED_DUE)
 def test_a_crash_of_the_former_machine_replays_until_it_is_fixed(tmp_path, name):
@@ -144,6 +145,7 @@ def test_a_crash_of_the_former_machine_replays_until_it_is_fixed(tmp_path, name)
     assert fixed.code == 0, fixed.stdout + fixed.stderr
 
 
+@pytest.mark.nightly
 def test_a_corpus_of_the_former_machine_finds_its_crash_under_the_same_id(tmp_path):
     farm, stored = farm_with_bug(tmp_path, "Pausing"), STORED_DUE["Pausing"]
     data, corpus = bytes.fromhex(stored["input"]), tmp_path / "home/corpus/scheduler/due"

@@ -78,6 +78,7 @@ def bug_of(found, name):
     return exports.Bug(name, findings.source_of(found), MODULES, {"$CRON_BUG": name})
 
 
+@pytest.mark.nightly
 @some_or_all
 def test_the_bugs_of_functions_and_ticks(tmp_path, monkeypatch, every):
     bugs = []
@@ -117,6 +118,7 @@ def test_every_wide_sample_is_covered():
     assert defined <= {value for row in (*WIDE, *REGRESSIONS) for value in row}
 
 
+@pytest.mark.nightly
 def test_the_bugs_for_unusual_input(tmp_path):
     bugs = []
     for code, declarations, fix in WIDE:
@@ -131,6 +133,7 @@ def test_the_bugs_for_unusual_input(tmp_path):
     assert exports.wrong_verdicts(tmp_path, bugs) == []
 
 
+@pytest.mark.nightly
 @some_or_all
 def test_the_bugs_of_timers_and_files(tmp_path, monkeypatch, every):
     """The searches for these bugs are long, so `test_scheduler_timers.py` has them at night."""

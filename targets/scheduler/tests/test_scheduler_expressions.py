@@ -146,6 +146,7 @@ def test_a_change_of_dialect_breaks_no_claim(other):
     assert not [*regressions(samples.naive, other), *regressions(other, samples.naive)]
 
 
+@pytest.mark.nightly_cases("Poller-grace=1", "CatchingUp-", "SlowPoller-")
 @pytest.mark.integration
 @pytest.mark.parametrize(("code", "query"), [(samples.aware, ""), (samples.Polls, ""), *CORRECT])
 def test_every_shape_passes_and_has_steps_in_python(code, query):

@@ -68,6 +68,7 @@ def test_a_story_has_only_the_steps_that_it_needs(monkeypatch):
     ]
 
 
+@pytest.mark.nightly_cases("-hour--2")
 @pytest.mark.parametrize(
     ("code", "bug", "steps", "group"),
     [
@@ -124,7 +125,7 @@ def test_a_call_that_hangs_is_not_made_again():
     assert "signal.alarm(" in found.test.body
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_every_shape_gets_a_test_and_a_session(tmp_path, monkeypatch):
     cases = [(code, "hour", asking()) for code in FUNCTIONS]
     cases += [(code, "edge", ON_TIME) for code in SCHEDULERS]

@@ -63,6 +63,7 @@ def gate(farm, folder, changed):
     return farm.fuzz("gate", "scheduler", "--base", "main", "--jobs", "1", "--executions", "50")
 
 
+@pytest.mark.nightly
 def test_a_change_of_dialect_is_shown_as_a_call(tmp_path):
     changed = SHOP.replace("last = high if", "last = max(high, 7) if").replace(
         "    combine =", "    weekdays = {weekday % 7 for weekday in weekdays}\n    combine ="
@@ -72,6 +73,7 @@ def test_a_change_of_dialect_is_shown_as_a_call(tmp_path):
     assert re.search(r'next_time\(".* [0-6]/\d", after=datetime\(', done.stdout), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_lost_zone_fails_although_zones_are_not_declared(tmp_path):
     changed = SHOP.replace("return moment", "return moment.replace(tzinfo=None)")
     done = gate(project(tmp_path, SHOP), tmp_path, changed)

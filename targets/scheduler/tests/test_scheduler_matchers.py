@@ -48,6 +48,13 @@ def test_samples_show_how_to_ask_each_form(code, call):
         assert error_of(Probe(expression).encode(), code) is None
 
 
+@pytest.mark.nightly_cases(
+    "crontab-declarations1",
+    "on_the_minute-declarations2",
+    "from_monday-declarations3",
+    "needs_both_days-declarations4",
+    "never_on_last_days-declarations5",
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
@@ -93,7 +100,7 @@ def test_the_chosen_times_show_a_bug(code, declarations, expression, key):
     assert key_of(raised.value) == key
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_finding_is_one_call_and_its_test_gives_the_verdict(tmp_path):
     bugs = []
     for code, declarations, fix in [

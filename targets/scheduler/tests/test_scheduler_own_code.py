@@ -35,6 +35,13 @@ def test_the_same_checks_test_either_shape():
     assert {job.check_name for job in selected} == {"due", "expressions"}
 
 
+@pytest.mark.nightly_cases(
+    "aware-zones=true",
+    "Skips-missed=skip&grace=300",
+    "AllWithCallbacks-",
+    "AllWithCallbacks-missed=all&zones=true",
+    "Polls-",
+)
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
@@ -64,6 +71,7 @@ def test_correct_code_passes(code, declarations):
     search(code, declarations)
 
 
+@pytest.mark.nightly_cases("1-MissesTheExactTime--due: a job that is due does not run")
 @pytest.mark.parametrize(
     ("code", "declarations", "key"),
     [

@@ -129,6 +129,7 @@ def violations(code, declarations=""):
     return found
 
 
+@pytest.mark.nightly_cases("same-layout", "same-folding", "placeholders-listed")
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_normalizer_breaks_each_rule(name):
     table = {rule.name: rule for rule in own_code.rules_of("sql")}

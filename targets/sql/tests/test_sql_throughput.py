@@ -91,7 +91,7 @@ def test_a_wrong_rate_is_rejected(value):
         select([f"sql@{__name__}:linear?min-rate={value}"], discover(names=["sql"]))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_kind_of_quadratic_statement_is_a_crash():
     with scenario.collecting(b"growth") as found:
         throughput.check(b"growth", jobs("sql", quadratic)[1])

@@ -67,6 +67,7 @@ def test_a_finding_shows_the_state_of_each_node() -> None:
     assert sum(": primary in epoch 2, " in line for line in states) == 1
 
 
+@pytest.mark.nightly
 def test_the_reference_passes() -> None:
     machines.run(machine(reference()), 3, 1)
 

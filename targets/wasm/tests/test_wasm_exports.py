@@ -37,5 +37,6 @@ def test_the_injected_bugs(tmp_path):
     assert exports.wrong_verdicts(tmp_path, exports.of_faults("wasm", reference, NEEDS)) == []
 
 
+@pytest.mark.nightly
 def test_the_bugs_of_the_samples(tmp_path):
     assert exports.wrong_verdicts(tmp_path, exports.of_functions("wasm", samples, SAMPLES)) == []

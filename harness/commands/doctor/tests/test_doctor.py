@@ -31,7 +31,7 @@ def known(module: str) -> Registry:
     return Registry(types.MappingProxyType({"some": found}), (Broken("bad", FarmError("mend")),))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_this_machine_is_examined(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each item gets one line, or one JSON entry. Only required items affect the exit code."""
     monkeypatch.chdir(tmp_path)

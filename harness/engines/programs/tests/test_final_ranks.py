@@ -81,6 +81,7 @@ LATE = {
 }
 
 
+@pytest.mark.nightly_cases("another error")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("error", "call", "code"),

@@ -61,7 +61,7 @@ def seeds(farm):
     return [path.read_bytes() for path in farm.project.glob(".fuzzfarm/wire/seeds/desk/*")]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_recorded_traffic_leads_to_a_crash(tmp_path):
     farm = project(tmp_path, command=COMMAND)
     done = farm.fuzz(*record())

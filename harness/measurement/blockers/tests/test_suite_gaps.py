@@ -117,7 +117,7 @@ def payment(amount):
     return stored("test_shop.py::test_pay", choices_to_bytes([amount]))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gaps_in_an_installed_library_are_listed(tmp_path):
     files = {
         "site-packages/shop/__init__.py": LIBRARY,

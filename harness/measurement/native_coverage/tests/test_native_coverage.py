@@ -239,7 +239,7 @@ def test_cpp_has_plain_names_and_no_standard_library(tmp_path, flags):
     assert [it["name"] for it in record["uncalled"]] == ["text::unused(int)"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_run_leads_to_one_view_of_python_and_c(tmp_path):
     farm = parser(tmp_path, "a")
     (farm.project / "twice.py").write_text("def twice(text: str):\n    return text * 2\n")
@@ -280,9 +280,8 @@ def test_a_server_is_rejected_before_it_starts(tmp_path, selection):
     assert f"{selection} cannot be measured: the code under test is a separate" in done.line
 
 
-@pytest.mark.integration
-@pytest.mark.core
-@pytest.mark.parametrize("has_hooks", [True, pytest.param(False, marks=pytest.mark.nightly)])
+@pytest.mark.nightly
+@pytest.mark.parametrize("has_hooks", [True, False])
 def test_go_continues_after_each_kind_of_failure(tmp_path, has_hooks):
     require("go")
     names = subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"])

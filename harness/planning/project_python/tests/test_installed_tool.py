@@ -153,12 +153,14 @@ def test_every_built_in_target_runs(shell):
     assert output.count("uv tool install") <= 1
 
 
+@pytest.mark.nightly
 def test_a_reference_server_finds_the_packages_of_the_tool(shell):
     shell.run(".venv/bin/python -c 'import prometheus_client'", code=1)
     output = shell.run("fuzz run functions:stress@reference --jobs 1 --scale 0.02")
     assert "0 new crashes" in output
 
 
+@pytest.mark.nightly
 def test_an_application_keeps_its_old_packages_while_the_farm_uses_new_ones(shell):
     output = shell.run("fuzz run app:app --executions 20 --seed 1 --jobs 1", code=1)
     assert "response violates schema" in output

@@ -123,6 +123,7 @@ def test_tests_run_in_the_project_and_so_does_triage(project):
     assert files_of(project / ".venv") == before
 
 
+@pytest.mark.nightly
 def test_a_named_environment_wins_and_is_remembered_for_replay(project, tmp_path):
     named = environment(tmp_path / "named", project / "src")
     venv.create(project / ".venv", symlinks=True)

@@ -75,6 +75,7 @@ def test_a_changed_function_gets_more_executions(tmp_path, name, executions):
     assert calls(farm, name, "--executions", executions) == made
 
 
+@pytest.mark.nightly_cases("lib")
 @pytest.mark.parametrize("selection", ["lib:parse", "lib", "test_lib.py"])
 def test_the_inputs_do_not_depend_on_the_path_of_the_checkout(selection):
     runs = []

@@ -57,6 +57,7 @@ def edited(farm, folder, edits):
     return dataclasses.replace(farm, home=home, project=root)
 
 
+@pytest.mark.nightly_cases("an earlier call rejects the input", "a thread makes the call")
 @pytest.mark.parametrize(
     "edits",
     [

@@ -198,6 +198,7 @@ def test_an_undo_removes_only_the_input_that_accept_wrote(tmp_path: pathlib.Path
         assert len([*farm.project.rglob(f"*{crash}*")]) == stays
 
 
+@pytest.mark.nightly
 def test_an_applications_input_is_kept_where_its_job_reads(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

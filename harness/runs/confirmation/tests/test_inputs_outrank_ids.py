@@ -110,6 +110,7 @@ def move_to_fresh_machine(farm):
     assert farm.fuzz("corpus", "pull", remote).code == 0
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "selection", ["fuzz_post.py", "post:quote", "tests/test_given.py", "tests/test_machine.py"]
 )
@@ -146,6 +147,7 @@ NO_NEWS = {
 }
 
 
+@pytest.mark.nightly_cases("harness", "test", "strategy")
 @pytest.mark.parametrize("name", NO_NEWS)
 def test_other_changes_leave_the_crash_known(post, name):
     selection, *change = NO_NEWS[name]
@@ -162,6 +164,7 @@ def test_a_failure_that_depends_on_the_machine_is_no_news_on_the_same_code(post)
     assert NEWS not in run(post, "post:quote", 0)
 
 
+@pytest.mark.nightly
 def test_an_input_that_now_ends_its_process_is_news(post):
     fatal = "if band not in RATES: __import__('os').abort()\n    return 6"
     edit(post, "post/__init__.py", "return 6", fatal)
@@ -221,6 +224,7 @@ def test_only_the_acceptance_of_the_very_crash_excuses_an_input(post, change, co
     assert "passed before" not in run(post, "post:quote", 0)
 
 
+@pytest.mark.nightly_cases("tests/test_machine.py-st.integers(0, 3)")
 @pytest.mark.parametrize(
     ("file", "strategy"),
     [

@@ -149,7 +149,7 @@ def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
     assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):
     require("clang")
     source = farm.project / "src/parse.c"
@@ -191,7 +191,7 @@ def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
     assert farm.crashes[crash]["state"] == "regressed"
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     require("clang")
     (farm.project / "pyproject.toml").unlink()

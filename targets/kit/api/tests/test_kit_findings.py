@@ -50,6 +50,7 @@ CASES = {
 }
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("selection", "bug", "fix", "call"), CASES.values(), ids=CASES)
 def test_the_test_of_each_crash_guards_the_fix(tmp_path, selection, bug, fix, call):
     farm = samples.project(tmp_path)
@@ -94,6 +95,7 @@ def resolve(root, url):
 """
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("selection", "file", "bug", "fix"),
     [

@@ -86,6 +86,7 @@ def test_a_saved_subject_is_in_the_nights_and_under_the_gate(farm, name, code, s
     assert f"changed at {CHANGES[name][0]}" in done.stdout
 
 
+@pytest.mark.nightly
 def test_the_gate_shows_another_answer_that_no_rule_forbids(farm):
     edit(farm, *FIXES["header"])
     edit(farm, "pyproject.toml", "targets =", 'subjects.header = "web:parse_header"\ntargets =')
@@ -98,6 +99,7 @@ def test_the_gate_shows_another_answer_that_no_rule_forbids(farm):
     assert "raises ValueError: malformed header, and before: " in done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_the_gate_judges_a_change_that_adds_the_kit_by_the_old_code(farm):
     kits = farm.project / "fuzz_targets"
     settings = (farm.project / "pyproject.toml").read_text()
@@ -117,6 +119,7 @@ def test_the_gate_judges_a_change_that_adds_the_kit_by_the_old_code(farm):
     assert "breaks the promise values" in done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
     kit = "fuzz_targets/header/__init__.py"
     edit(farm, "pyproject.toml", "targets =", 'subjects.header = "web:parse_header"\ntargets =')
@@ -130,6 +133,13 @@ def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
     assert "breaks the promise values" in done.stdout + done.stderr
 
 
+@pytest.mark.nightly_cases(
+    "limiter@code_of_kits:Frozen-allows",
+    "limiter@code_of_kits:Generous-burst",
+    "limiter@code_of_kits:Awaited-rate",
+    "limiter@code_of_kits:Fixed?sliding-sliding",
+    "limiter@code_of_kits:Fixed?free-denials-free-denials",
+)
 @pytest.mark.parametrize(
     ("selection", "rule"),
     [
@@ -148,6 +158,7 @@ def test_wrong_code_breaks_its_rule(farm, selection, rule):
     assert f"breaks the promise {rule}" in done.stderr
 
 
+@pytest.mark.nightly
 def test_correct_limiters_pass(farm):
     names = ("Log?sliding&free-denials", "Fixed", "Refilled?free-denials&sliding=false")
     done = farm.fuzz("run", *(f"limiter@code_of_kits:{name}" for name in names), *SHORT)

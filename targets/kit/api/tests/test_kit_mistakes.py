@@ -15,6 +15,9 @@ def said(done):
     return " ".join((done.stdout + done.stderr).split())
 
 
+@pytest.mark.nightly_cases(
+    "header@code_of_kits:Log-name one of its methods", "limiter@code_of_kits:Stack-Stack(1, 1000)"
+)
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("selection", "message"),
@@ -39,6 +42,7 @@ def test_code_that_does_not_fit_is_not_accused(tmp_path, selection, message):
     assert message in said(done)
 
 
+@pytest.mark.nightly_cases("limiter-Inverted-Limiter-calls1")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("kit", "code", "name", "calls"),
@@ -73,13 +77,19 @@ def test_the_next_step_of_a_misfit_leads_to_a_verdict(tmp_path, kit, code, name,
     assert re.search(r": [1-9]\d* executions", said(done))
 
 
+@pytest.mark.nightly_cases("Equals((-((-is no outcome: use Equals(VALUE)")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
         ("valid[2]", "valid[3]", "the kit raises IndexError: no such group at "),
         ("call.owes(STRICT, Rejects())", "call.owes(STRICT, Rejects()); 1 / 0", "ZeroDivision"),
-        ("call = parse(line)", "call = parse(line)\n    while len(line) > 40: pass", "too long"),
+        pytest.param(
+            "call = parse(line)",
+            "call = parse(line)\n    while len(line) > 40: pass",
+            "too long",
+            marks=pytest.mark.nightly,
+        ),
         ("CLEAN, STRICT]", "CLEAN]", "the rule strict is missing from `rules`"),
         ("Equals((", "((", "is no outcome: use Equals(VALUE)"),
         ("result[1]", "value", "name 'value' is not defined"),

@@ -58,6 +58,7 @@ def run(tmp_path, target, language, call, *edits):
     return farm.fuzz("run", target, "--executions", "100", "--seed", "1")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("language", LIMITERS)
 def test_a_limiter_that_forgets_the_key_is_found_in_virtual_time(tmp_path, language):
     done = run(tmp_path, "limiter", language, *LIMITERS[language])
@@ -71,6 +72,7 @@ def test_a_limiter_that_forgets_the_key_is_found_in_virtual_time(tmp_path, langu
     assert "fuzz_targets" not in done.stdout
 
 
+@pytest.mark.nightly_cases("javascript")
 @pytest.mark.parametrize(
     ("language", "call", "shown"),
     [

@@ -41,6 +41,7 @@ def explore(server, request):
     raise AssertionError("the same request keeps having new features")
 
 
+@pytest.mark.nightly_cases("library-one-SanitizerCoverage-True", "go-one-Go-True")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "mode", "kind", "compares"),
