@@ -86,7 +86,7 @@ def tarball(tree, release, source, name="tiny"):
     run(tree, "npm", "pack", str(folder))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_base_has_its_own_workspace_packages_and_versions(tree, manager):
     write(tree, workspace(manager, "2.1.2") | {"packages/digest/index.js": exporting("base")})
     install(tree, manager)
