@@ -88,8 +88,8 @@ def test_a_stale_script_gives_no_verdict(tmp_path, build, fix):
     assert line.startswith(f"  not tested: src/digest.ts: a job ran a stale dist/digest.cjs: {fix}")
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("build", ["", 'build = "node compile.cjs"\n'])
+@pytest.mark.nightly_cases("without")
+@pytest.mark.parametrize("build", ["", 'build = "node compile.cjs"\n'], ids=["without", "with"])
 def test_a_fresh_script_passes_and_other_sources_are_only_listed(tmp_path, build):
     farm = typescript_project(tmp_path, ENTRY + build)
     if not build:
