@@ -23,10 +23,21 @@ PYTHON: Final = f"{sys.version_info.major}.{sys.version_info.minor}"
 _LIMIT_S = 600.0
 
 
+def outside_variables() -> dict[str, str]:
+    """Return the environment without what ties a command to this installation and its data.
+
+    Through PYTHONPATH, this installation would replace the one that is measured.
+    """
+    own = ("FUZZ_HOME", "PYTHONPATH")
+    return {name: value for name, value in os.environ.items() if name not in own}
+
+
 def call(folder: pathlib.Path, *words: str) -> str:
     """Run a command in a folder, and return its output. Raise FarmError if it fails."""
     try:
-        done = subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            words, cwd=folder, env=outside_variables(), capture_output=True, text=True, check=False
+        )
     except OSError as error:
         raise FarmError(f"cannot start {words[0]}: {error.strerror}: install it") from None
     if done.returncode:

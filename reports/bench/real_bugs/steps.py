@@ -17,7 +17,7 @@ from fuzzfarm.reports.bench import driver, farm_runs
 from fuzzfarm.reports.bench.real_bugs import outcomes
 from fuzzfarm.reports.bench.real_bugs.catalog import PROJECTS, Bug, Entry, Upgrade
 from fuzzfarm.reports.bench.real_bugs.outcomes import Outcome
-from fuzzfarm.reports.bench.real_bugs.releases import Cache, call
+from fuzzfarm.reports.bench.real_bugs.releases import Cache, call, outside_variables
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -143,9 +143,7 @@ def _metered(
         return sum(60 * int(minutes) + float(seconds) for minutes, seconds in times)
 
     venv = checkout.cache.environment(checkout.entry)
-    # PYTHONPATH may lead to this installation, which would then replace the measured one.
-    own = ("FUZZ_HOME", "PYTHONPATH")
-    variables = {name: value for name, value in os.environ.items() if name not in own}
+    variables = outside_variables()
     variables["PATH"] = os.pathsep.join((str(venv / "bin"), str(wrappers), os.environ["PATH"]))
     variables |= {
         "VIRTUAL_ENV": str(venv),
