@@ -11,6 +11,7 @@ from typing import Final
 from fuzzfarm.harness.failures.ownership import is_standard
 from fuzzfarm.targets.support.private_copies import usual_module
 
+_IMPORTER: Final = ("importlib._bootstrap", "_frozen_importlib")
 _MACHINERY: Final = (
     "fuzzfarm.harness.",
     "fuzzfarm.targets.support.",
@@ -18,8 +19,7 @@ _MACHINERY: Final = (
     "hypothesis.",
     "atheris.",
     "coverage.",
-    "importlib._bootstrap",
-    "_frozen_importlib",
+    *_IMPORTER,
     "zipimport.",
     "linecache.",
     "traceback.",
@@ -107,6 +107,11 @@ def _is_helping(module: str, inner: list[FrameType], own: tuple[str, ...]) -> bo
     if module == _CALLEE and not inner:  # the subject is written in C
         return False
     return module.startswith(_ADAPTERS) and not any(is_own(frame, own) for frame in inner)
+
+
+def is_importing(frames: list[FrameType]) -> bool:
+    """Return whether these frames run the top level of a module that is being imported."""
+    return any(module_of(frame).startswith(_IMPORTER) for frame in frames)
 
 
 def is_own(frame: FrameType, own: tuple[str, ...]) -> bool:

@@ -172,7 +172,8 @@ class Detectors:
             return False
         site = (kind, *((it.f_code.co_filename, it.f_lineno) for it in tested[:_SITE_DEPTH]))
         if sink.proof is None:
-            self.steering.reached(site, sink, values)
+            if not callers.is_importing(frames):  # a module runs once, so no probe would get there
+                self.steering.reached(site, sink, values)
             if sink.is_suspect and self._outcome is None:
                 is_known = self.steering.is_probing or self.steering.is_proven(site)
                 self._outcome = "" if is_known else WITHHELD.format(kind)
