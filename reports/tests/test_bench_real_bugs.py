@@ -2,14 +2,17 @@
 
 import dataclasses
 import json
+import os
 import pathlib
+import shutil
+import subprocess
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, download_settings
-from fuzzfarm.reports.bench.real_bugs import catalog, outcomes, table
+from fuzzfarm.reports.bench.real_bugs import catalog, outcomes, steps, table
 from fuzzfarm.reports.bench.real_bugs.outcomes import Outcome
-from fuzzfarm.reports.bench.real_bugs.releases import Cache
+from fuzzfarm.reports.bench.real_bugs.releases import Cache, call
 from fuzzfarm.reports.bench.real_bugs.steps import Checkout, Result, undone
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
@@ -115,6 +118,19 @@ def test_red_upgrades_are_counted_by_verdict() -> None:
     head, *_, total = table.by_target("gate", results)
     assert head.startswith("| gate | total | green | red: false | red: unlabelled | median")
     assert total == "| **all** | 3 | 1 | 1 | 1 | 4 | 30 | 7 |"
+
+
+def test_a_measured_command_gets_nothing_of_this_installation(tmp_path, monkeypatch):
+    for name in ("PYTHONPATH", "FUZZ_HOME", "GOFLAGS"):
+        monkeypatch.setenv(name, name.lower())
+    assert call(tmp_path, "sh", "-c", "echo $PYTHONPATH $FUZZ_HOME $GOFLAGS").strip() == "goflags"
+
+
+@pytest.mark.parametrize(("tool", "code"), [("true", 0), ("false", 1)])
+def test_a_log_that_cannot_be_written_does_not_change_a_build(tool, code):
+    script = steps._TIMED_BUILD.format(tool=shutil.which(tool), log=f"{os.devnull}/builds.log")
+    done = subprocess.run(["sh", "-c", script, "go", "build"], capture_output=True, check=False)
+    assert (done.returncode, done.stderr) == (code, b"")
 
 
 @pytest.mark.nightly
