@@ -61,8 +61,8 @@ def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
     assert project.steps or subprocess.check_output(status, cwd=done.workspace) == b""
 
 
+@pytest.mark.nightly_cases("poetry", "poetry-without-lock", "install-command")
 @pytest.mark.integration
-@pytest.mark.nightly_cases("poetry")
 @pytest.mark.parametrize(
     "name",
     [

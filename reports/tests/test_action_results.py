@@ -224,7 +224,7 @@ def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
     assert server.issues == {}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_job_that_left_the_matrix_differs_from_one_that_did_not_report(words, hunt, tmp_path):
     crash = store.of(occurrence())
     text = f"{markers.owner(crash.id)}\n- run: https://a/b/c/actions/runs/1\n"

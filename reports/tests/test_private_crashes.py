@@ -253,6 +253,7 @@ def test_a_whole_workflow_publishes_no_private_crash(tmp_path) -> None:
     assert len([name for name in saved if name.endswith(".tar.age")]) == 4
 
 
+@pytest.mark.nightly_cases("True-0")
 @pytest.mark.parametrize(("is_known", "code"), [(False, "1"), (True, "0")])
 @pytest.mark.integration
 def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(

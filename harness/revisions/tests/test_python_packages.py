@@ -180,7 +180,7 @@ def test_the_base_gets_the_locked_release_from_the_locked_index(shop, form):
     }
 
 
-@pytest.mark.nightly_cases("pdm", "pdm-pylock")
+@pytest.mark.nightly_cases("pdm", "pdm-pylock", "uv-conflicts", "poetry")
 @pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 def test_the_package_manager_shows_an_upgrade_that_is_not_installed(shop, form):
@@ -191,6 +191,7 @@ def test_the_package_manager_shows_an_upgrade_that_is_not_installed(shop, form):
     assert "it asks for tiny 2.0, but 1.0 is installed" in reason
 
 
+@pytest.mark.nightly_cases("poetry")
 @pytest.mark.integration
 @pytest.mark.parametrize("form", ["uv", "uv-pylock", "poetry", "hashes"])
 def test_a_release_with_another_hash_is_rejected(shop, form):
@@ -271,6 +272,7 @@ def test_the_gate_fails_only_for_the_upgrade_that_brings_a_bug(shop, before, aft
     assert ("old (the base has it too)" in done.stdout) == (code == 0)
 
 
+@pytest.mark.nightly_cases("poetry", "pipenv", "included")
 @pytest.mark.integration
 @pytest.mark.parametrize("form", ["uv", "poetry", "pipenv", "pins", "included"])
 def test_the_base_lacks_a_package_that_the_change_has_added(shop, form):

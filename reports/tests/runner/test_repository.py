@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.reports.tests.runner.repository import Repository
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.nightly
 
 ONE_JOB = """
 on: [pull_request, workflow_dispatch]
@@ -90,7 +90,6 @@ def test_a_job_is_confined_and_knows_its_run(
     assert (repository.clone() / "README.md").read_text("utf-8") == "before"
 
 
-@pytest.mark.nightly
 def test_each_entry_of_a_matrix_has_its_own_result(repository: Repository) -> None:
     repository.commit({})
     run = repository.run(MATRIX, "workflow_dispatch", {"names": '["bad", "good"]'})
@@ -101,7 +100,6 @@ def test_each_entry_of_a_matrix_has_its_own_result(repository: Repository) -> No
         assert artifact.namelist() == ["result"]
 
 
-@pytest.mark.nightly
 def test_an_artifact_can_be_lost(repository: Repository) -> None:
     repository.commit({})
     with repository.failing_uploads():
@@ -117,7 +115,6 @@ def test_an_artifact_can_be_lost(repository: Repository) -> None:
     assert "Artifact has expired" in repository.run(download, "workflow_dispatch").log
 
 
-@pytest.mark.nightly
 def test_a_run_ends_at_its_deadline(repository: Repository) -> None:
     repository.commit({})
     repository.timeout_s = 10

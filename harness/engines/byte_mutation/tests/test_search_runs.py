@@ -138,6 +138,7 @@ def test_the_same_seed_and_executions_give_the_same_run(tmp_path, what, executio
     assert results[0][2]
 
 
+@pytest.mark.nightly
 def test_value_profile_leads_through_a_comparison_of_a_computed_value(tmp_path):
     code = """
     def check(data):

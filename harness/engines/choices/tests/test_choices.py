@@ -116,6 +116,7 @@ def test_a_broken_strategy_is_rejected_in_one_line(farm: Farm) -> None:
     assert "mine.deep.checks:broken raised ValueError: no strategy today" in done.stderr
 
 
+@pytest.mark.nightly
 def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) -> None:
     """Each engine starts from the other's corpus.
 

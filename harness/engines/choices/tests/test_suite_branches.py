@@ -36,6 +36,7 @@ def test_tests_that_reach_the_same_branches_add_none(tmp_path):
     assert six["edges"] == one["edges"] >= 24
 
 
+@pytest.mark.nightly
 def test_a_history_with_summed_branches_is_not_compared(tmp_path):
     farm = farm_of(tmp_path, 6)
     edges = finished(farm)["edges"]

@@ -240,7 +240,7 @@ def test_a_failed_build_names_the_error_and_the_log(farm):
     assert "undefined: missing" in pathlib.Path(message.rpartition(" ")[2]).read_text()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_without_the_hooks_the_fuzzer_restarts_and_finds_the_same_crash(farm):
     source = farm.project / "ledger/ledger_test.go"
     source.write_text(source.read_text().replace('f.Add("", 5, true)', ""))

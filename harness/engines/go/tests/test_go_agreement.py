@@ -177,7 +177,7 @@ def replay(farm, function, *arguments):
     return farm.fuzz("replay", f"./p:{function}", str(path))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_test_finds_its_files_and_no_goroutine_of_the_hooks(farm):
     done = farm.fuzz("run", "./p:FuzzWorld", "--executions", "20", "--jobs", "1")
     assert done.code == 0, done.stdout + done.stderr

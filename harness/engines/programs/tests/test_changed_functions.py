@@ -65,6 +65,7 @@ def test_new_functions_get_the_values_of_the_corpus(tmp_path):
         assert f"ZeroDivisionError in durations.{name}" in done.stdout
 
 
+@pytest.mark.nightly_cases("True")
 @pytest.mark.integration
 @pytest.mark.parametrize("is_recorded_before", [False, True])
 def test_the_one_recorded_call_that_a_change_breaks_is_reported(tmp_path, is_recorded_before):

@@ -106,7 +106,7 @@ def initial(name: str) -> str:
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_function_that_uses_a_model_is_fuzzed(tmp_path):
     files = {"shop/__init__.py": "", "pyproject.toml": "", "runtests.py": CONFIGURE}
     project = shop.write(tmp_path / "project", files | {"shop/models.py": MODELS})

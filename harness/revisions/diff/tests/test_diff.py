@@ -178,6 +178,7 @@ def test_the_last_executions_are_compared_too(tmp_path):
     assert found == ["result"]
 
 
+@pytest.mark.nightly
 def test_a_new_hang_a_slowdown_and_a_death_each_have_their_group(tmp_path):
     source = "import ctypes\n" + "".join(
         f"def {name}():\n    return {name!r}\n" for name in ("spin", "count", "peek")

@@ -156,6 +156,7 @@ def test_an_interrupted_survey_leaves_an_error_in_the_junit_file(tmp_path):
     assert has_error(tmp_path / "junit.xml")
 
 
+@pytest.mark.nightly
 def test_a_regression_is_printed_while_its_job_runs_and_outlasts_an_interruption(tmp_path):
     correct = ROWS.replace("[1]", "[-1]").replace("len(data) % 2", "data")
     farm = project(tmp_path, {"pyproject.toml": SETTINGS + FUNCTION, "rows.py": correct})

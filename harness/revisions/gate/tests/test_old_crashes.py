@@ -128,7 +128,7 @@ def check_both_at_once(farm: Farm, name: str, *arguments: str, jobs: int = 1) ->
     assert "as new, because" not in done.stderr, done
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     files = {f"python/{name}": text for name, text in PACKAGE.items()}
     top = committed(tmp_path, files | {"python/fuzz/fuzz_rows.py": HARNESS}).project
@@ -216,7 +216,7 @@ def with_environment(tmp_path: pathlib.Path) -> tuple[Farm, pathlib.Path]:
     return farm, site
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_editable_installation_in_the_environment_of_the_project(tmp_path):
     farm, site = with_environment(tmp_path)
     (site / "rows.pth").write_text(f"{farm.project}/lib\n")
@@ -246,7 +246,7 @@ def test_a_target_of_the_user(tmp_path):
     check_both(Farm(tmp_path / "home", project), "examples/rows/subject.py")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     "files",
     [
@@ -265,7 +265,7 @@ def test_renamed_and_moved_code_keeps_its_old_crash(tmp_path, files):
     assert_old(gate(farm))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("name", "text"),
     [("fuzz/fuzz_new.py", HARNESS), pytest.param("test_new.py", TEST, marks=nightly)],
@@ -278,7 +278,7 @@ def test_a_new_harness_may_find_an_old_crash_but_not_excuse_its_own(tmp_path, na
     assert_new(gate(farm, name), f"it fails in {name}, which the base lacks")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_new_module_is_not_taken_from_an_editable_installation(tmp_path):
     path = f"{ROOT}:{tmp_path}/project/src"
     farm = committed(tmp_path, {"pyproject.toml": ""}, PYTHONPATH=path)

@@ -60,6 +60,7 @@ def test_weaker_claims_get_less_however_many_tests_have_them():
     assert shares() == []
 
 
+@pytest.mark.nightly_cases("guided")
 @pytest.mark.integration
 @pytest.mark.parametrize("set_up", ["", UNGUIDED], ids=["guided", "unguided"])
 def test_the_tests_that_enter_the_change_share_one_budget(tmp_path, set_up):
@@ -75,7 +76,7 @@ def test_the_tests_that_enter_the_change_share_one_budget(tmp_path, set_up):
         assert executions(farm, "SuiteTestFinished", "test", "--jobs", "1") == counts
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_harnesses_share_it_too_but_a_small_share_does_not_cost_the_verdict(tmp_path):
     files = {f"fuzz_{name}.py": HARNESS.format(name, 0) for name in ("near", "far")}
     farm = changed(tmp_path, files | {"fuzz_late.py": HARNESS.format("far", 5000)})
