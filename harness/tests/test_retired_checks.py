@@ -51,6 +51,8 @@ def test_a_crash_lists_shows_and_exports_but_has_no_replay(tmp_path, selection):
     exported = farm.triage("export", crash.id, "--format", "json")
     assert exported.code == 0, exported.stderr
     assert json.loads(exported.stdout)
+    as_test = farm.triage("export", crash.id, "--format", "pytest")
+    assert (as_test.code, LAST in as_test.stderr) == (2, True), as_test.stderr
     replayed = farm.fuzz("replay", crash.id)
     assert (replayed.code, LAST in replayed.stderr) == (2, True), replayed.stderr
     verified = farm.triage("verify", crash.id)

@@ -17,7 +17,7 @@ from fuzzfarm.harness.failures.frames import compiled_call
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import finds_atheris
-from fuzzfarm.targets.discovery import server_subjects
+from fuzzfarm.targets.discovery import retired, server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
@@ -91,9 +91,9 @@ def case_of(
     found = registry.found.get(pattern.target)
     if found is None:
         broken = [item.error for item in registry.broken if item.name == pattern.target]
+        cause = retired.reason(pattern) or f"target {pattern.target!r} was not found"
         raise FarmError(
-            f"{crash.id} cannot be exported as a test: "
-            + (str(broken[0]) if broken else f"target {pattern.target!r} was not found")
+            f"{crash.id} cannot be exported as a test: {broken[0] if broken else cause}"
         )
     if pattern.fault:
         raise FarmError(
@@ -103,10 +103,11 @@ def case_of(
     check = found.target.checks.get(pattern.check or "")
     subject = found.target.subjects.get(pattern.subject or "")
     if check is None or subject is None:
-        raise FarmError(
-            f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
-            f"check or subject of {crash.example.selection}: --format json exports its input"
+        cause = retired.reason(pattern) or (
+            f"target {found.name} no longer has the check or subject of "
+            f"{crash.example.selection}: --format json exports its input"
         )
+        raise FarmError(f"{crash.id} cannot be exported as a test: {cause}")
     _require_python(crash, found)
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
     if subject.of_target:
