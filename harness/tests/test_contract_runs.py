@@ -206,6 +206,7 @@ def test_a_crash_in_many_cases_leaves_a_feature_undecided(tmp_path):
     assert "holds" not in project.verdicts().values()
 
 
+@pytest.mark.nightly
 def test_a_rule_that_judges_no_case_does_not_hold(tmp_path):
     edit = ("(sql):", "(sql):\n    if '(' in sql:\n        raise ValueError")
     project = Project(tmp_path, "sql", edit=edit)
@@ -293,6 +294,7 @@ def test_save_keeps_only_the_shape_if_the_trials_end_early(tmp_path):
     assert entry.keys() == {"code", "shape", "provides"}
 
 
+@pytest.mark.nightly
 def test_save_adds_a_subject_with_the_options_of_its_selection(tmp_path):
     project = Project(tmp_path, "statement-id")
     project.settings.unlink()

@@ -64,6 +64,7 @@ def test_a_cancellation_that_escapes_from_a_sample_is_a_crash(tmp_path):
     assert (done.code, "CancelledError" in done.stdout) == (1, True), done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_a_death_in_the_very_first_call_is_a_crash_only_after_an_earlier_run(tmp_path):
     selection = "sql:total@edge:normalize"
     farm = project(tmp_path, NORMALIZER, "ctypes.string_at(0)")

@@ -149,7 +149,7 @@ def test_the_test_of_an_imported_crash_is_not_run_unless_a_replay_gives_it(found
     assert "was not checked" in done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_stands_if_explaining_it_kills_the_process(tmp_path):
     # Only the script of a finding has a root below a folder named `tmp`.
     deadly = RESOLVER.replace("url):\n", 'url):\n    root.endswith("/tmp/www") and os._exit(9)\n')
@@ -232,7 +232,7 @@ def test_the_finding_of_an_adapter_can_be_pasted_and_its_test_gives_the_verdict(
     assert pytest_code(test, farm.project) == 1
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_session_with_a_helper_can_be_pasted_into_a_python_without_fuzzfarm(tmp_path):
     farm = project_in(tmp_path, RESOLVER)
     farm.fuzz("run", "resp:parse@redis-py", "--executions", "300", "--jobs", "1", "--seed", "1")

@@ -106,6 +106,7 @@ def test_a_project_without_python_has_the_modules_of_its_build(
     assert [part.name for part in Parts().default()] == names
 
 
+@pytest.mark.nightly
 def test_what_a_command_leaves_out_is_named(tmp_path):
     files = {**SHOP, "tests/test_a.py": PROPERTIES, "tests/test_b.py": PROPERTIES}
     farm = Farm(tmp_path / "home", repository(tmp_path / "project", files))

@@ -34,7 +34,7 @@ def events(done, kind):
     return [it for it in map(json.loads, done.stdout.splitlines()) if it["event"] == kind]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
     done = farm.fuzz("run", "pairs:read", "--verbose", *BRIEFLY)
     assert done.code == 1

@@ -139,6 +139,7 @@ def test_a_finalizer_that_stops_a_janitor_is_no_obstacle(tmp_path):
     assert (done.code, farm.crashes) == (0, {}), done.stdout
 
 
+@pytest.mark.nightly
 def test_a_true_deadlock_in_go_is_a_crash(tmp_path):
     done = run(go_store(tmp_path, "<-make(chan bool)"), 2)
     assert (done.code, "hang in keel.Store.Set" in done.stdout) == (1, True), done.stdout

@@ -179,7 +179,8 @@ def test_a_job_that_runs_twice_is_open_until_it_is_fixed(tmp_path):
 def test_a_replay_whose_threads_share_a_core_is_no_evidence_of_a_fix(store, monkeypatch):
     remote = store("c")
     cores = os.sched_getaffinity(0)
-    monkeypatch.setattr(burst_oracle, "REPLAY", burst_oracle.BLAME)
+    # Preemption gives a few overlaps each second, so only the time is shortened.
+    monkeypatch.setattr(burst_oracle, "REPLAY", burst_oracle.REPLAY._replace(seconds=0.3))
     monkeypatch.setattr(notes, "is_recording", lambda: True)
     monkeypatch.setattr(caveats, "observed", [])
     os.sched_setaffinity(0, [min(cores)])
@@ -241,8 +242,12 @@ CRASHES = {
 }
 
 
-@pytest.mark.nightly_cases("c")
-@pytest.mark.parametrize("language", CRASHES)
+@pytest.mark.nightly_cases("c", "go")
+@pytest.mark.parametrize(
+    # Go notices a race on a map only while both threads are running.
+    "language",
+    ["rust", "c", pytest.param("go", marks=pytest.mark.alone), "javascript"],
+)
 def test_a_crash_that_needs_threads_has_the_key_of_its_race(store, language):
     edit, words = CRASHES[language]
     burst = burst_of(store(language, edit), ADD, ADD)

@@ -29,7 +29,7 @@ def run(farm, *selections, executions=100):
     return farm.fuzz("run", *selections, "--executions", str(executions), "--jobs", "1")
 
 
-@pytest.mark.nightly_cases("both")
+@pytest.mark.nightly_cases("both", "empty")
 @pytest.mark.parametrize(
     ("null", "empty", "code"),
     [
@@ -137,7 +137,7 @@ def test_a_late_error_belongs_to_the_call_that_has_started_it(tmp_path, library,
     assert (record["state"], "check_order" in done.stdout) == ("confirmed", True), done.stdout
 
 
-@pytest.mark.nightly_cases("spin")
+@pytest.mark.nightly
 @pytest.mark.parametrize("function", ["check_order", "spin"])
 def test_a_failure_in_a_dependency_that_the_glue_calls_is_named_after_that(tmp_path, function):
     farm = programs.project_of(tmp_path, programs.SQL_IN_JAVASCRIPT)

@@ -102,6 +102,7 @@ def test_the_gate_takes_the_contract_from_the_program_of_the_base(farm):
     assert "rejects valid input that it used to accept" in done.stdout
 
 
+@pytest.mark.nightly
 def test_the_gate_quotes_the_error_of_the_bases_build(farm):
     replace(farm.project / "keel.c", "size_t end = 0;", "size_t end = ;")
     commit(farm)
@@ -227,7 +228,7 @@ def test_a_mistake_gives_one_clear_error_and_no_crash(tmp_path, options, message
     assert done.stdout.count(message) <= 1
 
 
-@pytest.mark.nightly_cases("'ok x' + '00' * 60_000_000-huge reply")
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("reply", "title"),
     [("'ok sz'", "malformed reply"), ("'ok x' + '00' * 60_000_000", "huge reply")],
@@ -243,7 +244,7 @@ def test_an_unreadable_reply_to_one_input_is_a_crash_with_its_call(tmp_path, rep
     assert 'normalize("SELECT RARE")' in done.stdout
 
 
-@pytest.mark.nightly_cases("for (;;) size++;-hang in normalize")
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("fault", "title"),
     [("abort();", "ABRT in normalize"), ("for (;;) size++;", "hang in normalize")],

@@ -99,6 +99,7 @@ def test_a_crash_is_named_after_its_function_and_line_and_its_call_can_be_pasted
     "c-spin-hang",
     "c-grow-memory",
     "javascript-spin-hang",
+    "rust-spin-hang",
 )
 @pytest.mark.parametrize(("function", "kind"), [("spin", "hang"), ("grow", "memory")])
 @pytest.mark.parametrize("library", programs.NORMALIZERS, ids=by_language)

@@ -111,6 +111,7 @@ def test_the_change_that_adds_the_setting_does_not_fail_for_an_old_bug(farm):
     assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("changed", ["server.c", "limits.h"])
 def test_a_binary_without_a_build_must_be_newer_than_the_change(farm, changed):
     def build_by_hand():

@@ -104,6 +104,7 @@ def test_a_fix_of_a_released_crash_is_recognized(farm, module, crash):
     assert done.code == 0, done.stdout
 
 
+@pytest.mark.nightly
 def test_a_converted_regression_input_guards_the_fix(farm):
     source = (farm.project / "edge" / "ranges.py").read_text()
     fix(farm, "ranges")
@@ -117,6 +118,7 @@ def test_a_converted_regression_input_guards_the_fix(farm):
     assert farm.fuzz("run", "ranges", *SHORT).code == 1
 
 
+@pytest.mark.nightly
 def test_a_history_keeps_a_value_that_has_left_its_list(farm):
     verified(farm, QUOTA)
     kit = farm.project / "fuzz_targets" / "quota" / "__init__.py"

@@ -72,6 +72,7 @@ def test_a_run_that_cannot_write_any_more_has_its_summary(farm):
     assert done.stdout.endswith("because a system error occurred\n")
 
 
+@pytest.mark.nightly_cases("2>/dev/full")
 @pytest.mark.parametrize("streams", [">&- <&-", "2>/dev/full"])
 def test_a_run_needs_no_streams(farm, streams):
     words = ["sh", "-c", f'"$@" {streams}', sys.executable, *fuzz(*BRIEF, "--home", str(farm.home))]

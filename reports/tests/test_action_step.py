@@ -15,7 +15,7 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 STEPS = yaml.safe_load((ROOT / "action.yml").read_bytes())["runs"]["steps"]
 
 
-@pytest.fixture(params=["installed", pytest.param("uutils", marks=pytest.mark.integration)])
+@pytest.fixture(params=["installed", pytest.param("uutils", marks=pytest.mark.nightly)])
 def job(request, tmp_path):
     """Return a runner with this machine's coreutils, or with those of Ubuntu 26.04."""
     machine = Machine(Github(tmp_path, "", "", ""), tmp_path / "job", tmp_path, "schedule")

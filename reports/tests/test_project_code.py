@@ -52,7 +52,7 @@ def events(done, kind):
     return [it for it in map(json.loads, done.stdout.splitlines()) if it["event"] == kind]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     suggested = json.loads(farm.fuzz("suggest", "--write", "--json").stdout)
     assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse --isolated"]

@@ -140,7 +140,7 @@ def test_a_release_that_does_not_install_is_skipped(
     assert record["skipped"] == ["1.11"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_search_resumes_where_it_ended(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -177,6 +177,7 @@ def test_the_search_can_be_bounded(
     assert not err.startswith("0.9:")
 
 
+@pytest.mark.nightly_cases("arguments2-fails in that version too")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "expected"),

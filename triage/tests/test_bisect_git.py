@@ -98,6 +98,7 @@ def test_names_the_commit_that_brought_a_bug_and_the_one_that_fixed_it(
     assert (kept.first_fixed, kept.last_bad) == (commits[17], commits[16])
 
 
+@pytest.mark.nightly
 def test_a_tag_determines_where_the_search_begins(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -131,6 +132,7 @@ def test_source_that_is_not_built_is_searched_as_it_is(
     assert (code, "does not fail in" in err) == (2, True)
 
 
+@pytest.mark.nightly
 def test_the_time_limit_ends_a_build(
     home: Home,
     project: pathlib.Path,

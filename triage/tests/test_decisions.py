@@ -117,6 +117,7 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     assert states[number.id] == "regressed"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("data", "reason"),
     [
@@ -220,6 +221,7 @@ TARGET = dataclasses.replace(TARGET, subjects={"own": fragile, "sound": sound})
 """
 
 
+@pytest.mark.nightly
 def test_an_accepted_crash_is_gone_only_if_each_subject_of_its_package_passes(farm: Farm) -> None:
     folder = farm.project / "examples" / "fragile"
     with (folder / "__init__.py").open("a") as file:
@@ -232,6 +234,7 @@ def test_an_accepted_crash_is_gone_only_if_each_subject_of_its_package_passes(fa
     assert farm.fuzz(*run).stderr.count("no longer reproduces") == 1
 
 
+@pytest.mark.nightly
 def test_a_user_can_merge_and_split_crashes(farm: Farm, hunted: Path) -> None:
     """Merges and splits apply from then on, also in runs."""
     home, number, key = found(farm, hunted)

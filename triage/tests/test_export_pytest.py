@@ -43,8 +43,7 @@ def write_test(folder: pathlib.Path, crash: Crash, registry: Registry) -> pathli
     return path
 
 
-@pytest.mark.nightly_cases("odd")
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", ["odd", "hang"])
 def test_a_replay_fails_before_the_fix_and_passes_after_it(project, registry, tmp_path, kind):
     crash = of(occurrence(kind))

@@ -310,7 +310,7 @@ def test_a_security_bug_is_written_to_a_file_only(
     assert desk.file("--private-ok")[1].startswith("create")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
     """The process was killed from outside, or exited with its own code."""
     for bug, cause in enumerate(("SIGKILL", "exit 3")):

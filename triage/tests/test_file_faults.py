@@ -98,7 +98,7 @@ def test_a_rejection_is_one_line_and_leaves_nothing_half_filed(
     assert desk.ours == [(1, "open"), (2, "open")]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_content_that_is_rejected_stops_no_other(desk: Desk) -> None:
     """The line gives the reason without the token that GitHub echoed. The exit code is 2."""
     for bug in range(2):
@@ -121,7 +121,7 @@ def test_a_repository_that_takes_no_issues_is_reported(desk: Desk) -> None:
     assert "octo/hello does not exist" in desk.file()[2]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
     """GitHub drops labels that an account may not set, and such issues could not be found again."""
     crash, _ = desk.seen(1), desk.seen(2)
@@ -134,7 +134,7 @@ def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
     assert len(desk.ours) == 2  # the first is known by the home's note
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_issue_that_was_deleted_meanwhile_stops_no_other(desk: Desk) -> None:
     """The deleted issue is reported on its own line."""
     for bug in range(2):

@@ -179,7 +179,7 @@ def test_deleted_code_is_named(desk, target, check, subject, is_stored):
     assert markers.UNVERIFIED in shown
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_kept_input_verifies_an_issue_after_the_state_is_lost(desk, tmp_path):
     farm, code = Farm(desk.home.root, tmp_path), tmp_path / "shop.py"
     run = ("run", "shop:first", "--executions", "100", "--jobs", "1")

@@ -130,7 +130,7 @@ def test_a_hang_must_exceed_the_real_limit(home: pathlib.Path) -> None:
     assert len(result.data) < 64
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_state_between_candidates_does_not_deceive(home: pathlib.Path) -> None:
     """A candidate that fails only because of earlier ones is dropped."""
     result = minimized(job_of("leaky:read", home), NOISE + b"A" + NOISE)

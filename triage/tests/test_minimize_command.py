@@ -117,7 +117,7 @@ def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture
     assert (after.data, after.example.original_bytes) == (b"AB", before.example.original_bytes)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_time_limit_holds_and_the_next_call_resumes(
     home: Home, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -303,7 +303,7 @@ def test_a_file_that_is_no_test_case_does_not_pass_a_hypothesis_test(farm):
     assert found == {"none/case": "failed", "old/a": "not-run"}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_binary_replays_a_folder_with_its_arguments(farm):
     require("clang")
     command = ["clang", "-g", "-fsanitize=fuzzer,address", "-xc", "-", "-o", farm.project / "bin"]

@@ -183,6 +183,7 @@ def test_guessed_methods_work_in_the_command_and_in_the_settings(tmp_path):
     assert farm.fuzz("run", "kv", *SHORT).code == 0
 
 
+@pytest.mark.nightly
 def test_a_bug_on_the_sample_counts_as_running(tmp_path):
     source = HIDING.replace("_blur(text)", "normalize(sql)")  # its body still uses `text`
     farm = project(tmp_path, {"digests.py": source})

@@ -213,6 +213,7 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
     print(f"ended after {ends_with_summary(rig, 3).wall_s:.1f} s")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
 @pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_without_the_scheduler(rig, failure):

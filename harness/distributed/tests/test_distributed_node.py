@@ -180,7 +180,7 @@ def test_the_oldest_paused_worker_is_ended_and_can_start_again(new_node):
     assert node.said("WorkerDied") == []
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_job_whose_program_is_missing_does_not_stop_the_others(new_node, tmp_path):
     folder = write_project(tmp_path / "project", dict.fromkeys(MANY[:2], Example(CLEAN)))
     init = folder / "examples" / "many1" / "__init__.py"

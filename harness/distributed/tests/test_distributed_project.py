@@ -307,7 +307,7 @@ def test_a_named_environment_imports_the_workspace(project, node):
         it.survey(node)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_cached_environment_imports_the_new_workspace(project, node):
     settings = PACKAGE.format(json.dumps(pinned("iniconfig")))
     write(project, {"pyproject.toml": settings, "src/shop/__init__.py": ""})

@@ -59,7 +59,11 @@ FILES = {
 
 
 @pytest.mark.nightly_cases(
-    "front-variables0", "fuzz_size.py-variables2", "test_size.py-variables3", "web:app-variables5"
+    "front-variables0",
+    "fuzz_size.py-variables2",
+    "test_size.py-variables3",
+    "web:app-variables5",
+    "test_unguided.py-variables4",
 )
 @pytest.mark.parametrize(
     ("selection", "variables"),

@@ -130,6 +130,7 @@ def test_go_with_testify_and_helpers(versions, monkeypatch):
     check_names(bugs, outputs)
 
 
+@pytest.mark.nightly_cases("as written-java")
 @pytest.mark.parametrize(
     ("command", "bugs"),
     [

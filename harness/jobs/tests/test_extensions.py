@@ -173,7 +173,7 @@ def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     assert (done.code, "run fuzz instrument" in done.line) == (3, True)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

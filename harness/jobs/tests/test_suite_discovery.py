@@ -97,7 +97,7 @@ def test_an_answer_lasts_until_an_edit_and_a_failure_drops_no_file(tmp_path, col
     assert (tmp_path / "pytest.ini").exists()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_the_gate_stops_if_a_new_setting_hides_a_file(tmp_path):
     files = {"pyproject.toml": "", "test_a.py": PROPERTY, "test_b.py": PROPERTY}
     farm = repository(tmp_path, files)

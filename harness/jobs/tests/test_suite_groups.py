@@ -97,7 +97,7 @@ def test_files_share_one_collection_and_keep_their_jobs_and_crash_ids(tmp_path):
         assert list(alone.crashes) == [crash]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_file_that_fails_in_the_collection_affects_only_its_own_job(tmp_path):
     """pytest cannot import two test modules with the same name, but it can import each alone."""
     working = dict.fromkeys(["a/test_same.py", "b/test_same.py", "c/test_last.py"], PASSES)

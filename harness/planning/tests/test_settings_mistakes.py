@@ -123,6 +123,7 @@ harnesses = ["moved.py"]
 NAMES = {"sql@site_q:gone", "rsep", "wasm@site_q.resolve", "site_q:renamed", "moved.py"}
 
 
+@pytest.mark.nightly_cases("selections1-names1")
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("selections", "names"), [((), NAMES), (("sql", "path"), {"sql@site_q:gone"})]

@@ -87,7 +87,9 @@ def measured(farm):
     return [each for file in files for each in feature_files.decode(file.read_bytes()).inputs]
 
 
-@pytest.mark.nightly_cases("test_box.py::test_read-on", "test_box.py::test_read-off")
+@pytest.mark.nightly_cases(
+    "test_box.py::test_read-on", "test_box.py::test_read-off", "box:read-off"
+)
 @pytest.mark.parametrize("atheris", ["on", "off"])
 @pytest.mark.parametrize("selection", ["box:read", "test_box.py::test_read"])
 def test_another_machine_has_all_branches_without_replaying(farm, tmp_path, selection, atheris):
@@ -117,6 +119,7 @@ def test_a_known_crash_is_accounted_for_without_a_clean_process(farm, selection)
     assert farm.said("CrashFound")[-1]["state"] == "confirmed"
 
 
+@pytest.mark.nightly_cases("elsewhere")
 @pytest.mark.parametrize(
     ("changed", "is_examined"),
     [(LIBRARY + "LATER = 1\n", False), ("EARLIER = 1\n" + LIBRARY, True)],
@@ -141,9 +144,7 @@ def test_a_run_with_a_time_limit_notices_a_fix(farm, selection):
     assert crash.state == "fixed"
 
 
-@pytest.mark.nightly_cases(
-    "6-True-test_box.py::test_fragile", "9999999-False-test_box.py::test_fragile"
-)
+@pytest.mark.nightly
 @pytest.mark.parametrize("selection", ["box:fragile", "test_box.py::test_fragile"])
 @pytest.mark.parametrize(("limit", "fails"), [("6", True), ("9999999", False)])
 def test_a_known_crash_whose_example_passes_is_examined_again(farm, selection, limit, fails):
@@ -155,6 +156,7 @@ def test_a_known_crash_whose_example_passes_is_examined_again(farm, selection, l
     assert (farm.fuzz("replay", crash.name).code == 1) == fails
 
 
+@pytest.mark.nightly
 def test_a_history_shows_whether_its_job_has_a_state_machine(farm):
     for test in ("TestSteps", "test_read"):
         farm.fuzz("run", f"test_box.py::{test}", "--executions", "20")

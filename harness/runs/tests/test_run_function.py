@@ -130,6 +130,7 @@ def test_a_run_in_a_thread_yields_its_masked_log_and_changes_nothing_here(
     assert capfd.readouterr() == ("", "")
 
 
+@pytest.mark.nightly
 def test_a_second_run_sees_changed_code_and_settings(farm: Farm) -> None:
     (crash,) = short("fails")[-1]["new_crashes"]
     (farm.project / "examples" / "fails" / "subject.py").write_text(PASSES)
@@ -140,6 +141,7 @@ def test_a_second_run_sees_changed_code_and_settings(farm: Farm) -> None:
     assert re.match("left out: .*misspelled", events[1]["message"])
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("farm")
 def test_concurrent_runs_have_their_own_sandboxes() -> None:
     with ThreadPoolExecutor(2) as pool:

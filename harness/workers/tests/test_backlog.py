@@ -223,7 +223,7 @@ def backlog(farm: Farm) -> Backlog:
     return Backlog(farm)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None:
     """Mutation starts after half a second of CPU time. The rest of the corpus runs later."""
     backlog.fill(stored(STORED))
@@ -282,7 +282,7 @@ def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
     assert set(map(name_of, stored(MANY))) <= counts.keys()
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
     """One input kills the process, one hangs and one raises. Each is executed once."""
     failing = backlog.fill([b"stored kills", b"stored fails", b"stored hangs"])

@@ -117,6 +117,7 @@ def test_a_leak_is_found_before_memory_runs_out_and_is_fixed_by_a_bound(tmp_path
     assert project.command("replay", crash).returncode == 0
 
 
+@pytest.mark.nightly
 def test_bounded_caches_and_pools_are_no_leaks(tmp_path):
     code = """
     import collections, concurrent.futures, functools, os
@@ -151,6 +152,7 @@ signal.setitimer(signal.ITIMER_VIRTUAL, 0)  # as in a worker: a tick during the 
 """
 
 
+@pytest.mark.nightly
 def test_a_probe_does_not_wait_for_a_changed_input_that_hangs():
     command = [sys.executable, "-P", "-c", PROBE_OF_HANGING_VARIATIONS]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -57,7 +57,7 @@ def farm_with(folder, example):
     return Farm(folder / "home", write_project(folder / "project", {"timed": example}))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_timer_without_its_handler_gives_no_verdict(tmp_path):
     farm = farm_with(tmp_path, Example(RESETS, seeds=(b"SIGVTALRM", b"SIGPROF", b"SIGALRM")))
     done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "10")

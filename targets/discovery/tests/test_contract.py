@@ -22,7 +22,7 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
 
 
-@pytest.mark.nightly_cases("gossip", "kv", "mysql_proxy")
+@pytest.mark.nightly_cases("gossip", "kv", "mysql_proxy", "sqlite_cluster")
 @pytest.mark.integration
 @pytest.mark.parametrize("name", KNOWN.found)
 def test_every_target_of_the_farm_keeps_its_contract(

@@ -126,6 +126,7 @@ def test_every_run_shows_a_question_once_and_has_it_in_its_events(tmp_path):
         assert 'set methods.expire = "touch"' in farm.said("JobFinished")[-1]["note"]
 
 
+@pytest.mark.nightly
 def test_a_method_of_the_selection_is_saved(tmp_path):
     entry = 'methods = { contains = "" }, precision = 1, concurrent = false'
     farm = farm_with(tmp_path, STORE, entry)

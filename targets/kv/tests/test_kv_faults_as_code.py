@@ -42,8 +42,7 @@ def test_every_fault_is_found_or_has_a_reason():
     assert sorted([*FOUND, *RACES, *UNSEEN]) == sorted(FAULTS)
 
 
-@pytest.mark.nightly_cases("")
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize("declarations", sorted({*FOUND.values()}))
 def test_the_reference_passes(declarations):
     search(declarations, 100)

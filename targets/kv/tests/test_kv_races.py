@@ -100,7 +100,7 @@ def test_a_correct_store_passes_the_plans_of_the_races(store):
     assert threading.active_count() <= threads_before
 
 
-@pytest.mark.nightly_cases("UnderGlobalLock", "Spinning", "WithWorker")
+@pytest.mark.nightly_cases("UnderGlobalLock", "Spinning", "WithWorker", "Files")
 @pytest.mark.integration
 @pytest.mark.parametrize("store", CORRECT)
 def test_a_search_raises_no_alarm_on_a_correct_store(store):

@@ -331,6 +331,7 @@ CASES = [
 ]
 
 
+@pytest.mark.nightly_cases("reads_signed----")
 @pytest.mark.parametrize(
     ("code", "declarations", "data", "needs", "fixes"),
     CASES,

@@ -227,6 +227,7 @@ def test_statements_are_counted_through_a_small_pool(relay, declared, beyond):
     assert check_statistics(b"cap", rig) == "at most 10 entries for 20 digests"
 
 
+@pytest.mark.nightly_cases("threads 0.05-wrong counts-100 for SELECT")
 @pytest.mark.parametrize(
     ("name", "problem", "expected"),
     [(b"threads 0.05", "wrong counts", "100 for SELECT"), (b"cap", "of entries", "at most 10")],

@@ -41,6 +41,7 @@ def bring(name: str, here: pathlib.Path, *needed: str) -> None:
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("database", "program"),
     [("mariadb", "mariadbd"), pytest.param("sqlite", "npm", marks=pytest.mark.nightly)],

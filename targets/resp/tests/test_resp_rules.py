@@ -53,7 +53,7 @@ def test_each_rule_has_a_wrong_parser():
     assert {*BROKEN, rules.REPEATED_KEYS, rules.ATTRIBUTES} == set(table)  # see below for those
 
 
-@pytest.mark.nightly_cases("max-depth")
+@pytest.mark.nightly_cases("max-depth", "distinct")
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)
 def test_a_wrong_parser_breaks_its_rule(rule, monkeypatch):
     bugs, declarations = BROKEN[rule]

@@ -54,6 +54,7 @@ def test_samples_show_how_to_ask_each_form(code, call):
     "from_monday-declarations3",
     "needs_both_days-declarations4",
     "never_on_last_days-declarations5",
+    "matches-declarations0",
 )
 @pytest.mark.integration
 @pytest.mark.parametrize(

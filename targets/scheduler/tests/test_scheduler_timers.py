@@ -100,7 +100,7 @@ def play(code, declarations, steps):
     return play_on(machine_of("scheduler", code, declarations)[0], story_of(code, steps))
 
 
-@pytest.mark.nightly_cases("TimersAndTick-grace=1-4")
+@pytest.mark.nightly_cases("TimersAndTick-grace=1-4", "ThreadTimers-grace=1-4")
 @pytest.mark.parametrize("examples", [4, pytest.param(100, marks=pytest.mark.nightly)])
 @pytest.mark.parametrize(("code", "declarations"), CORRECT)
 def test_correct_code_passes_a_search(code, declarations, examples):

@@ -154,7 +154,7 @@ def test_a_probe_sees_a_process_on_its_core(monkeypatch) -> None:
     assert after > before
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_an_unmeasured_scenario_is_no_crash_no_pass_and_no_fix(tmp_path) -> None:
     (tmp_path / "fuzz_targets" / "timed").mkdir(parents=True)
     (tmp_path / "fuzz_targets" / "timed" / "__init__.py").write_text(SUITE)

@@ -89,7 +89,7 @@ def python_files(module):
     }
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     project(FUNCTION, python_files("json"))
@@ -110,7 +110,7 @@ def test_the_doctor_sets_up_the_fixtures_of_hypothesis_tests(project):
     assert (code, "test_a.py::test_text: setup failed: no locale" in line) == (3, True), line
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_each_kind_of_python_code_reports_its_missing_import(project):
     target = (
         "from fuzzfarm import Fuzz, Subject, Target\n"

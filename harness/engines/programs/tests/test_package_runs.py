@@ -253,6 +253,7 @@ def test_a_checkout_that_reads_its_own_version_is_told_to_be_installed(tmp_path)
     assert "reads the metadata of unbuilt, which is not installed" in done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_a_class_is_fuzzed_with_programs(tmp_path):
     done = farm_with(tmp_path, shop.FILES).fuzz("run", "shop:Cart", *BRIEFLY, "2000")
     assert done.code == 1

@@ -141,6 +141,7 @@ def test_the_active_environment_wins_over_dot_venv(project, tmp_path):
     assert (subject["version"], subject["missing"]) == ("1.0", [])
 
 
+@pytest.mark.nightly
 def test_a_checkout_that_is_not_installed_is_not_replaced_by_the_farms_copy(project):
     environment(project / ".venv", project / "nowhere")
     done = command(project, "fuzz run tests/ --executions 10")
@@ -148,6 +149,7 @@ def test_a_checkout_that_is_not_installed_is_not_replaced_by_the_farms_copy(proj
     assert "sqlparse" in done.stdout + done.stderr
 
 
+@pytest.mark.nightly
 def test_a_built_in_target_borrows_what_the_project_lacks(tmp_path):
     venv.create(tmp_path / ".venv", symlinks=True)
     done = command(tmp_path, "fuzz run resp:roundtrip@hiredis --executions 50 --fail-on nothing")

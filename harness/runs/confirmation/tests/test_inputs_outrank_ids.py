@@ -198,6 +198,7 @@ def test_declared_features_and_our_version_are_conditions_of_a_baseline(post, mo
     assert conditions() != usual
 
 
+@pytest.mark.nightly
 def test_a_new_id_in_the_line_of_an_open_crash_stays_new(post):
     run(post, "post:quote", 1)
     edit(post, *OTHER_ERROR)
@@ -224,7 +225,7 @@ def test_only_the_acceptance_of_the_very_crash_excuses_an_input(post, change, co
     assert "passed before" not in run(post, "post:quote", 0)
 
 
-@pytest.mark.nightly_cases("tests/test_machine.py-st.integers(0, 3)")
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("file", "strategy"),
     [

@@ -72,7 +72,7 @@ def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     assert run(rows) == 1  # a regression input fails until it is fixed
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_verify_distinguishes_a_fix_from_luck(rows: Farm) -> None:
     """A crash is fixed if its input passes after the code has changed."""
     (crash,) = rows.crashes

@@ -40,7 +40,7 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
     assert [len(one.suspect.data) for one in verdicts_of(trials)] == [30, 40, 29, 28, 27, 5]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdict(tmp_path):
     home, registry = open_home(tmp_path), discover()
     jobs, _ = make_jobs(["resp:parse@redis-py", "resp:roundtrip@redis-py"], registry, home, (), 1)

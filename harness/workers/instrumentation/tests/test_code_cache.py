@@ -128,7 +128,7 @@ def test_limit(flag):
 """
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_replay_judges_the_edited_code_and_the_edited_test(tmp_path):
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "limits"\nversion = "1"\n')
     code, test = tmp_path / "limits.py", tmp_path / "test_limits.py"

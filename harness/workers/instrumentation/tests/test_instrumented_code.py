@@ -126,7 +126,7 @@ def test_functions_for_numba_are_recognized_in_the_source(tmp_path: pathlib.Path
     assert found == {"first", "second", "third", "Box.fourth", "factory.<locals>.fifth"}
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_sibling_package_and_one_that_a_plugin_imported_guide_a_suite(
     tmp_path: pathlib.Path,
 ) -> None:

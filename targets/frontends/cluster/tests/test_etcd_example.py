@@ -18,7 +18,7 @@ EXAMPLES = pathlib.Path(__file__).with_name("examples")
 SETTINGS = (EXAMPLES / "etcd.toml").read_text(encoding="utf-8")
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("client", "code"), [pytest.param("Etcd", 0, marks=pytest.mark.nightly), ("Stale", 1)]
 )

@@ -286,7 +286,7 @@ def test_the_compiler_does_not_join_two_panics(server, tmp_path):
     assert sorted(stack[-1]["function"] for stack in stacks) == ["server::left", "server::right"]
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_a_crash_shows_the_typed_input(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/range.rs", "self.last.saturating_sub(self.first)", "self.last - self.first")

@@ -105,7 +105,7 @@ def crashes(farm):
     return sorted((it["title"].split(" in ")[1].split(": ")[0], it["state"]) for it in found)
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_rust_leaks_are_found_unless_the_user_switches_them_off(farm):
     require("clang", "rustc")
     query = ["clang", "-###", "-fsanitize=fuzzer", "-x", "c", os.devnull]

@@ -139,6 +139,7 @@ def test_a_stricter_rule_shows_an_old_bug_and_no_regression(farm):
     "limiter@code_of_kits:Awaited-rate",
     "limiter@code_of_kits:Fixed?sliding-sliding",
     "limiter@code_of_kits:Fixed?free-denials-free-denials",
+    "header@code_of_kits:keeps_nul?strict-strict",
 )
 @pytest.mark.parametrize(
     ("selection", "rule"),

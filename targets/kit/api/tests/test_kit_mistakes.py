@@ -42,8 +42,7 @@ def test_code_that_does_not_fit_is_not_accused(tmp_path, selection, message):
     assert message in said(done)
 
 
-@pytest.mark.nightly_cases("limiter-Inverted-Limiter-calls1")
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("kit", "code", "name", "calls"),
     [
