@@ -126,6 +126,15 @@ runs:
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" lookup'
 
+    # A night passes despite a crash that has its issue, which another job may have filed.
+    - name: Restore the issue numbers of the publishing job
+      if: steps.lookup.outputs.mode == 'hunt' && inputs.issues != 'true'
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/kept/issues
+        key: fuzzfarm.issues|${{ github.run_id }}
+        restore-keys: fuzzfarm.issues|
+
     - name: Download the artifacts of this run's jobs
       if: inputs.mode == 'publish' || inputs.mode == 'merge'
       uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1

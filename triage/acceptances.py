@@ -6,10 +6,9 @@ import dataclasses
 from collections.abc import Collection, Iterator, Sequence
 
 from fuzzfarm.harness.crashes import attribution, input_records, regressions, store
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.rulings import Accepted, AcceptedCause, Rulings
+from fuzzfarm.harness.crashes.rulings import Accepted, AcceptedMember, Rulings
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
@@ -39,26 +38,21 @@ def group_members(
 
 
 def accepted_with(crash: Crash, decided: Rulings) -> list[str]:
-    """Return the IDs of the members of the accepted group that includes or covers a crash."""
-    accepted = acceptance_of(crash, decided)
-    causes = decided.accepted_causes
-    groups = {cause.group for cause in causes if accepted and cause.crash == accepted.crash}
-    return [cause.crash for cause in causes if cause.group in groups]
+    """Return the IDs of the members of the accepted group that includes a crash."""
+    members = decided.accepted_members
+    groups = {member.group for member in members if member.crash in (crash.id, *crash.aliases)}
+    return [member.crash for member in members if member.group in groups]
 
 
-def added(
-    decided: Rulings, crash: Crash, accepted: Accepted, cause: AcceptedCause | None
-) -> Rulings:
-    """Return the decisions with a crash's new acceptance. Without `cause`, an earlier one stays."""
-    earlier = decided.acceptance(crash)
-    causes = [cause] if cause else []
-    if earlier and not cause:
-        own = (item for item in decided.accepted_causes if item.crash == earlier.crash)
-        causes = [dataclasses.replace(item, crash=crash.id) for item in own]
-    rest = withdrawn(decided, {crash.id, *crash.aliases})
-    return dataclasses.replace(
-        rest, accepted=(*rest.accepted, accepted), accepted_causes=(*rest.accepted_causes, *causes)
+def added(decided: Rulings, crash: Crash, accepted: Accepted, group: str) -> Rulings:
+    """Return the decisions with a crash's new acceptance. Without `group`, an earlier one stays."""
+    names = {crash.id, *crash.aliases}
+    groups = (
+        {group} if group else {it.group for it in decided.accepted_members if it.crash in names}
     )
+    rest = withdrawn(decided, names)
+    members = (*rest.accepted_members, *(AcceptedMember(crash.id, name) for name in groups))
+    return dataclasses.replace(rest, accepted=(*rest.accepted, accepted), accepted_members=members)
 
 
 def with_subjects(decided: Rulings, crash: Crash) -> Rulings:
@@ -72,7 +66,9 @@ def withdrawn(decided: Rulings, names: Collection[str]) -> Rulings:
     return dataclasses.replace(
         decided,
         accepted=tuple(item for item in decided.accepted if item.crash not in names),
-        accepted_causes=tuple(item for item in decided.accepted_causes if item.crash not in names),
+        accepted_members=tuple(
+            item for item in decided.accepted_members if item.crash not in names
+        ),
         accepted_subjects=tuple(
             item for item in decided.accepted_subjects if item.crash not in names
         ),

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable
 
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
 from fuzzfarm.harness.events.finding import Finding
@@ -47,7 +46,7 @@ def entries(crashes: Iterable[Crash], registry: Registry) -> list[CrashEntry]:
             rulings[crash.target] = NONE if found is None else read(place(found))
         name = parse(crash.example.selection).check or next(iter(crash.checks), "")
         check = found.target.checks.get(name) if found is not None else None
-        accepted = acceptance_of(crash, rulings[crash.target])
+        accepted = rulings[crash.target].acceptance(crash)
         promise = presenting.shown(check.summary) if check is not None else ""
         made.append(CrashEntry(crash, accepted, name, promise))
     return made

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.crashes import input_records, regressions, rulings, stored_cases
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
@@ -33,7 +32,7 @@ def accepted_of(several: Iterable[Crash]) -> dict[str, Accepted]:
             continue
         if crash.target not in decided:
             decided[crash.target] = rulings.read(rulings.place(known[crash.target]))
-        if accepted := acceptance_of(crash, decided[crash.target]):
+        if accepted := decided[crash.target].acceptance(crash):
             tolerated[crash.id] = accepted
     return tolerated
 

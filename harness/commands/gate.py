@@ -24,7 +24,7 @@ from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.modes import GATE
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS
+from fuzzfarm.harness.planning.request import NEWS, USUAL_KINDS
 from fuzzfarm.harness.revisions.gate.state import working_home
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.support.home import default_root, open_home
@@ -166,7 +166,7 @@ def _options(arguments: _Arguments, selections: tuple[str, ...], limit_s: float)
         elsewhere=True,
         executions=arguments.executions or EXECUTIONS,
         mode=GATE,
-        fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
+        fail_on=USUAL_KINDS if arguments.fail_on_known else NEWS,
     )
 
 

@@ -23,7 +23,7 @@ from fuzzfarm.harness.commands.options.sandbox_option import YES, sandbox_argume
 from fuzzfarm.harness.commands.output import run_console, sinks
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.planning import planned
-from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, RunRequest
+from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, USUAL_KINDS, RunRequest
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
@@ -41,8 +41,9 @@ PLATEAU = (
     "crash, and give its time to the others. The default one-minute limit then does not apply."
 )
 FAIL = (
-    "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed or known. "
-    "Add 'possible' to count a package's possible bugs, too. Use 'nothing' to ignore all crashes."
+    "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed, unfiled "
+    "(without an issue, or in a suite's scenario) or known (all). Add 'possible' to count a "
+    "package's possible bugs, too. Use 'nothing' to ignore all crashes."
 )
 SCALE = "Multiply the size of suite scenarios, such as those of kv:stress, by this factor."
 MINUTES_HELP = (
@@ -85,7 +86,9 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--all", "every_crash", is_flag=True, help=ALL)
 @click.option("-v", "--verbose", "is_verbose", is_flag=True, help=VERBOSE)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
-@click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
+@click.option(
+    "--fail-on", default=",".join(USUAL_KINDS), show_default=True, metavar="KINDS", help=FAIL
+)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
 @distributed_options
 @sandbox_argument
@@ -112,7 +115,7 @@ def command(
     project defines, or else its packages. As in libFuzzer, corpus folders may follow a harness,
     and -runs=0 only replays. The words after -- go to the harness.
 
-    The run continues after a crash. It exits with code 1 if it found a new or regressed one.
+    The run continues after a crash. It exits with code 1 for any that is not accepted.
     """
     shown = {name: fields.pop(name) for name in ("is_verbose", "every_crash")}
     request = RunRequest(fail_on=_kinds(fail_on), **fields)

@@ -110,18 +110,6 @@ def accepted_subjects(crash: Crash) -> list[AcceptedSubject]:
     return [AcceptedSubject(crash.id, f"code://{code}", setting, site, bug.error) for code in codes]
 
 
-def is_of_other_subject(crash: Crash, accepted: str, decided: Rulings) -> bool:
-    """Return whether a crash has an owner, and the crash `accepted` is only other subjects'."""
-    items = [item for item in decided.accepted_subjects if item.crash == accepted]
-    if not (crash.example.owner and items):
-        return False
-    return not any(
-        subject_identity.is_same(crash.target, item.subject, subject, item.setting)
-        for item in items
-        for subject in subject_identity.followed(crash).subjects
-    )
-
-
 def ids_on(crash: Crash, code: str) -> frozenset[str]:
     """Return the IDs that stand for a crash in a record about the subject `MODULE:NAME`.
 

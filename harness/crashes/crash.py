@@ -96,6 +96,11 @@ class Crash:
         return self.state not in SETTLED
 
     @property
+    def is_failing(self) -> bool:
+        """Whether it is open, and its latest attempt did not pass in every replay."""
+        return self.is_open and (not self.trials or deciding(self.trials.values()).failed > 0)
+
+    @property
     def scope(self) -> Scope:
         """The facts that its ID depends on in addition to the failure."""
         return Scope(self.target, self.package, self.example.own, self.example.owner)

@@ -14,6 +14,7 @@ import json
 import os
 import pathlib
 import re
+from collections.abc import Iterator
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named, own_ids
@@ -43,22 +44,12 @@ class Accepted:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class AcceptedCause:
-    """The decision that the acceptance of `crash` also covers other crashes with its cause.
-
-    It has no effect without that acceptance, which is the part that older versions understand.
-    """
+class AcceptedMember:
+    """The fact that `crash` was accepted with a group, so that both can be withdrawn together."""
 
     crash: str
     group: str
     """The crash that the user named when accepting the group."""
-    severity: str
-    is_possible: bool
-    """Whether the crash was only a possible bug, so that it covers no likely one."""
-    checks: tuple[str, ...]
-    """The checks whose crashes it may cover."""
-    evidence: tuple[str, ...]
-    """The digests of the facts that identify the cause."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -134,7 +125,7 @@ class Rulings:
     split: tuple[Split, ...] = ()
     ungrouped: tuple[Ungrouped, ...] = ()
     dismissed: tuple[Dismissed, ...] = ()
-    accepted_causes: tuple[AcceptedCause, ...] = ()
+    accepted_members: tuple[AcceptedMember, ...] = ()
     accepted_subjects: tuple[AcceptedSubject, ...] = ()
 
     @functools.cached_property
@@ -144,10 +135,7 @@ class Rulings:
         return frozenset(names.union(*((item.crash, item.into) for item in self.merged)))
 
     def acceptance(self, crash: Crash) -> Accepted | None:
-        """Return the decision that accepts this crash by its ID, or None.
-
-        To learn whether a crash is accepted, alone or with a group, use `grouping.acceptance`.
-        """
+        """Return the decision that accepts this crash, or None."""
         found = [
             self._accepted_at[it] for it in (crash.id, *crash.aliases) if it in self._accepted_at
         ]
@@ -247,7 +235,7 @@ def read(folder: pathlib.Path) -> Rulings:
             split=tuple(Split(**_checked(item)) for item in record["split"]),
             ungrouped=tuple(Ungrouped(**_checked(item)) for item in record.get("ungrouped", ())),
             dismissed=tuple(Dismissed(**_checked(item)) for item in record.get("dismissed", ())),
-            accepted_causes=tuple(map(_accepted_cause, record.get("accepted_causes", ()))),
+            accepted_members=tuple(_accepted_members(record)),
             accepted_subjects=tuple(map(_accepted_subject, record.get("accepted_subjects", ()))),
         )
     except FileNotFoundError:
@@ -261,9 +249,10 @@ def read(folder: pathlib.Path) -> Rulings:
         ) from error
 
 
-def _accepted_cause(item: dict[str, Any]) -> AcceptedCause:
-    lists = {key: tuple(map(str, item[key])) for key in ("checks", "evidence")}
-    return AcceptedCause(**_checked(item | lists))
+def _accepted_members(record: dict[str, Any]) -> Iterator[AcceptedMember]:
+    # Files of 0.4.0 have the other key, with further fields.
+    for item in (*record.get("accepted_members", ()), *record.get("accepted_causes", ())):
+        yield AcceptedMember(**_checked({"crash": item["crash"], "group": item["group"]}))
 
 
 def _accepted_subject(item: dict[str, Any]) -> AcceptedSubject:
@@ -298,8 +287,8 @@ def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
         record["ungrouped"] = _records(rulings.ungrouped)
     if rulings.dismissed:
         record["dismissed"] = _records(rulings.dismissed)
-    if rulings.accepted_causes:
-        record["accepted_causes"] = _records(rulings.accepted_causes)
+    if rulings.accepted_members:
+        record["accepted_members"] = _records(rulings.accepted_members)
     if rulings.accepted_subjects:
         record["accepted_subjects"] = _records(rulings.accepted_subjects)
     text = json.dumps(record, indent=2, ensure_ascii=False)

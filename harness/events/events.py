@@ -176,11 +176,13 @@ class CrashFound(NamedTuple):
     cause: str = ""
     """A digest that crashes of one probable cause share, or "" if only their groups show that."""
     same_as: str = ""
-    """In a gate, the ID under which another target has reported the same failure."""
+    """In a gate, the ID under which another target has reported a failure in the same line."""
+    is_tracked: bool = False
+    """Whether it has an issue and is not from a suite, so that `--fail-on unfiled` tolerates it."""
 
     @property
     def failed_again(self) -> bool:
-        """Whether the crash counts: it reproduced at least once, or it is still unconfirmed."""
+        """Whether the crash reproduced at least once, or is still unconfirmed."""
         return self.state == "unconfirmed" or not self.reproduced.startswith("0/")
 
     def updated(self, description: CrashTold) -> CrashFound:

@@ -52,6 +52,7 @@ from fuzzfarm.harness.failures.statement import (
     shape,
     surroundings,
 )
+from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import original_name
 
@@ -222,6 +223,8 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Finger
     if link.kind == "oracle":
         key = link.former_key if version < 13 and link.former_key else link.about
         return dataclasses.replace(found, place=_stated(key) or template(link.message)), ""
+    if is_unfinished(link):
+        return dataclasses.replace(found, place="-", detail=link.about), ""
     if link.kind == "leak":
         return dataclasses.replace(
             found, place=place((names or link.frames)[-1]), detail=link.about
@@ -499,7 +502,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     elif failure.kind == "leak":
         head = f"leak of {failure.about}{there}"
     elif failure.kind == "hang":
-        head = f"hang{there}"
+        head = "unfinished input" if is_unfinished(failure) else f"hang{there}"
     else:
         head = f"{_type(failure.type)}{there}"
     head = f"unnamed {head}" if is_unnamed(failure) else head

@@ -7,15 +7,13 @@ from collections.abc import Iterator
 from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.planning.request import POSSIBLE, USUAL_KINDS
+from fuzzfarm.harness.planning.request import POSSIBLE
 
 
 def of_run(record: RunRecord, run: RunFinished) -> Iterator[str]:
     """Yield the line for `fuzz run`. Its option keeps the kinds that the user has chosen."""
     kinds = record.fail_on
-    if kinds == (POSSIBLE,):  # by itself, it adds to the usual kinds
-        kinds = (*USUAL_KINDS, POSSIBLE)
-    if "known" not in kinds:
+    if kinds != (POSSIBLE,) and "known" not in kinds:  # by itself, that adds to the usual kinds
         option = f"--fail-on {','.join((*kinds, 'known'))}"
         yield from _line(record, run, option, counts_possible=POSSIBLE in kinds)
 

@@ -26,7 +26,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.job_rows import shared_rows
 from fuzzfarm.harness.output.omissions import Omissions
-from fuzzfarm.harness.planning.request import USUAL_KINDS
+from fuzzfarm.harness.planning.request import NEWS
 from fuzzfarm.targets.discovery.own_code import short_form
 
 
@@ -36,7 +36,7 @@ class RunRecord:
 
     selections: tuple[str, ...] = ()
     command: str = ""
-    fail_on: tuple[str, ...] = USUAL_KINDS
+    fail_on: tuple[str, ...] = NEWS
     prepared_s: float | None = None
     budget_s: float = math.inf
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)

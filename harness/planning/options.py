@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.planning.modes import FUZZING, Mode
+from fuzzfarm.harness.planning.request import USUAL_KINDS
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.records import Item
@@ -106,7 +107,7 @@ class Options:
     """The inputs that a comparison has seen to pass on that base, and to fail now."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
     """The regression inputs that each job has from its earlier names."""
-    fail_on: tuple[str, ...] = ("new", "regressed")
-    """The kinds of crashes that result in exit code 1: `new`, `regressed` or `known`."""
+    fail_on: tuple[str, ...] = USUAL_KINDS
+    """The kinds of crashes that result in exit code 1."""
     records_returns: bool = True
     """Whether later runs count the regressed crashes that this one reports as known."""

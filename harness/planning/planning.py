@@ -17,7 +17,7 @@ from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, make_remote_jobs
 from fuzzfarm.harness.planning import assignment, code_options, libfuzzer_arguments
 from fuzzfarm.harness.planning.options import ENDLESS_S, Options, new_name
-from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS, RunRequest
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.targets.discovery import attached_servers
@@ -330,14 +330,8 @@ def _with_whole_corpus(
 
 
 def _for_replay(options: Options) -> Options:
-    """Return the options of a run that mutates nothing.
-
-    Like libFuzzer, it ignores the time limit. It is a regression test, so known crashes fail it.
-    """
-    fail_on = CRASH_KINDS if options.fail_on == USUAL_KINDS else options.fail_on
-    return dataclasses.replace(
-        options, budget_s=ENDLESS_S, parallel=1, plateau_s=None, fail_on=fail_on
-    )
+    """Return the options of a run that mutates nothing. Like libFuzzer, it has no time limit."""
+    return dataclasses.replace(options, budget_s=ENDLESS_S, parallel=1, plateau_s=None)
 
 
 def selected(

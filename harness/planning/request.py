@@ -13,10 +13,13 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
-CRASH_KINDS: Final = ("new", "regressed", "known")
+UNFILED: Final = "unfiled"
+"""The kind of the crashes that have no issue, or that fail a scenario of a suite."""
+CRASH_KINDS: Final = ("new", "regressed", UNFILED, "known")
+NEWS: Final = ("new", "regressed")
 POSSIBLE: Final = "possible"
 """The word with which the possible bugs of a package count like other crashes of their kind."""
-USUAL_KINDS: Final = ("new", "regressed")
+USUAL_KINDS: Final = (*NEWS, "known")
 """The kinds of crashes that fail a run by default."""
 LARGEST_SCALE: Final = 100
 """The maximum size of suite scenarios, relative to their default size."""

@@ -5,11 +5,10 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import enum
-import math
 import pathlib
 from collections.abc import Generator, Sequence
 
-from fuzzfarm.harness.crashes import stored_contracts
+from fuzzfarm.harness.crashes import chance, stored_contracts
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import crash_id, title
@@ -29,8 +28,7 @@ CONTROLS = 3
 incompatible with the target.
 """
 MAX_TRIES = 10
-MISSED = 0.01
-"""The acceptable probability of missing a flaky crash in a version that has it."""
+"""The number of replays for a crash that no replay has shown."""
 
 
 class VersionVerdict(enum.StrEnum):
@@ -107,11 +105,7 @@ def _skipped(error: FarmError) -> VersionAttempt:
 
 def tries_of(failed: int, tries: int) -> int:
     """Return how many replays are needed to see a crash that failed in `failed` of `tries`."""
-    if tries == 0 or failed >= tries:
-        return 1
-    if failed == 0:
-        return MAX_TRIES
-    return min(MAX_TRIES, math.ceil(math.log(MISSED) / math.log(1 - failed / tries)))
+    return MAX_TRIES if tries and not failed else chance.replays_to_rule_out(failed, tries)
 
 
 def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> VersionAttempt:

@@ -12,7 +12,8 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.crashes import input_records, regressions, store
+from fuzzfarm.harness.crashes import input_records, pending, regressions, store
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event, SuiteTestFinished
 from fuzzfarm.harness.events.records import Item
@@ -23,7 +24,8 @@ from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, as_old, not_tested, was_tested
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, sorted_crashes
+from fuzzfarm.harness.runs import verdicts
+from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
 from fuzzfarm.harness.support.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -142,8 +144,9 @@ class Account:
                 item["exit_code"] = 0
             yield item
         yield from self._kept_inputs(code)
-        yield from self._open_crashes(code if "known" in self._options.fail_on else 0)
-        for crash in sorted_crashes(self._crashes, self._options).unjudged:
+        unjudged = verdicts.unjudged(self._crashes, self._options.fail_on)
+        yield from (item for item in self._open_crashes(code) if item["name"] not in unjudged)
+        for crash in unjudged:
             yield not_tested(Owed.FINDING, crash, "the run ended before its replay", code)
         tests = [*self._single_tests(code)]
         for item in (*tests, *self._held_back(code if self._options.fail_on else 0)):
@@ -200,8 +203,15 @@ class Account:
             if kind == Owed.OPEN_CRASH and item["tested"]:
                 found[name] = item
             elif kind == Owed.OPEN_CRASH:
-                found.setdefault(name, not_tested(kind, name, item["detail"], code, job))
+                own = code if self._needs_verdict(name, job) else 0
+                found.setdefault(name, not_tested(kind, name, item["detail"], own, job))
         return found.values()
+
+    def _needs_verdict(self, name: str, job: str) -> bool:
+        crash = pending.known(self._plan.home, (name,))
+        if not isinstance(crash, Crash):  # it was dismissed in the meantime
+            return False
+        return verdicts.needs_verdict(crash, self._jobs[job], self._options.fail_on)
 
     def _check_errors(self) -> Iterable[Item]:
         """Return one item for each bug of a check, however many jobs have met it."""

@@ -19,24 +19,23 @@ from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE
 from fuzzfarm.harness.runs.fix_check import shown_input
-from fuzzfarm.harness.runs.run_status import SortedCrashes, sorted_crashes
+from fuzzfarm.harness.runs.verdicts import NO_BASE, BaseResult
 from fuzzfarm.harness.runs.widened_crashes import widening_by
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 
 
 def compared(
     findings: Findings, options: Options, excused: Collection[str]
-) -> Generator[tuple[Job, Event], None, SortedCrashes]:
-    """Yield a new event for each crash whose status changes, and return the sorted crashes."""
+) -> Generator[tuple[Job, Event], None, BaseResult]:
+    """Yield a new event for each crash whose status changes, and return those that it clears."""
     found = findings.found
-    crashes = sorted_crashes(found, options)
     if options.compare_with_base is None:
-        return crashes
+        return NO_BASE
+    shown = (name for name, it in found.items() if it.failed_again and it.state != "unconfirmed")
+    confirmed = sorted(set(shown).difference(excused))
+    names = [name for name in confirmed if not found[name].accepted]
     for name in findings.regressions.keys() & found.keys():
         yield from _as_new(findings, name)
-    confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))
-    twins = _twins(findings, confirmed, options)
-    names = sorted({*crashes.unaccepted}.difference(excused, twins))
     undecided = [name for name in confirmed if name not in findings.regressions]
     comparison = options.compare_with_base(
         [_failing(findings, name) for name in names],
@@ -45,30 +44,22 @@ def compared(
     yield from ((job, Noticed(text)) for job, text in comparison.notices)
     for name in comparison.new:
         yield from _as_new(findings, name)
-    for name, first in twins.items():
-        accepted = found[name].accepted or found[first].accepted
-        found[name] = found[name]._replace(
-            new=False, regressed=False, accepted=accepted, same_as=first
-        )
-        yield findings.jobs[name], Noticed(f"{name} is known, as the same failure as {first}")
-        yield findings.jobs[name], found[name]
     # An old crash must not stand for a regression that has been reported.
-    hidden = {name for name, first in twins.items() if first not in findings.regressions}
-    hidden.update(comparison.old)
-    wider = {name: failed for name, failed in findings.regressions.items() if name in hidden}
+    wider = {name: it for name, it in findings.regressions.items() if name in comparison.old}
     wider |= comparison.widened
-    for name, failed in wider.items():
-        if twins.get(name) not in (*wider, *comparison.new):
-            yield from _widened(findings, failed, twins.get(name))
+    for failed in wider.values():
+        yield from _widened(findings, failed)
+    for name, first in _twins(findings, confirmed, options).items():
+        found[name] = found[name]._replace(same_as=first)
+        yield findings.jobs[name], Noticed(f"{name} may be the same failure as {first}")
+        yield findings.jobs[name], found[name]
     brought = {*wider, *comparison.new, *findings.regressions}
     unsettled = {name: why for name, why in comparison.unsettled.items() if name not in brought}
-    unsettled |= {name: unsettled[first] for name, first in twins.items() if first in unsettled}
     for name in sorted(unsettled.keys() & found.keys()):
         reason = f"it may be a regression, but {unsettled[name]}"
         yield findings.jobs[name], Evidence(Owed.FINDING, (name,), False, reason)
     old = [name for name in comparison.old if name not in brought]
-    old += [name for name, first in twins.items() if first in old and name not in brought]
-    return sorted_crashes(found, options).with_old(old).without(unsettled)
+    return BaseResult(tuple(old), tuple(unsettled))
 
 
 def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
@@ -79,24 +70,13 @@ def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
         yield findings.jobs[name], findings.found[name]
 
 
-def _is_accepted_by_name(findings: Findings, name: str | None) -> bool:
-    """Return whether a user has accepted this very crash of the run, and not only its group."""
-    if name is None or name not in findings.found:
-        return False
-    decided = rulings.read(rulings.place(findings.jobs[name].selected.found))
-    return decided.acceptance(store.load(findings.home, name)) is not None
-
-
-def _widened(
-    findings: Findings, failed: FailedInput, twin: str | None
-) -> Iterator[tuple[Job, Event]]:
+def _widened(findings: Findings, failed: FailedInput) -> Iterator[tuple[Job, Event]]:
     """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
     job = failed.job
     crash = failed.as_crash(findings.home)
     text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
     decided = rulings.read(rulings.place(job.selected.found))
-    is_named = any(_is_accepted_by_name(findings, name) for name in (crash.id, twin))
-    if is_named or decided.acceptance(crash):
+    if decided.acceptance(crash):
         yield job, Noticed(f"{crash.id} is accepted, but {text}")
         return
     yield from ((job, event) for event in findings.confirm(failed, job, SURE))
@@ -149,7 +129,7 @@ def _by_size(data: bytes) -> tuple[int, bytes]:
 def _twins(findings: Findings, names: Collection[str], options: Options) -> dict[str, str]:
     """Return the crashes of supplementary jobs that another job shows too, each with its ID there.
 
-    Each target has its own IDs, but one bug must not need two decisions.
+    Each target has its own IDs. The match is a guess, so it changes no verdict.
     """
 
     def location(name: str) -> tuple[object, ...]:

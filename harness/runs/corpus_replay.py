@@ -32,11 +32,12 @@ from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import gap_in_kept
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
+from fuzzfarm.harness.runs import verdicts
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
 from fuzzfarm.harness.runs.results import run_started
-from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
+from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.support.exit_status import BROKEN
 from fuzzfarm.harness.support.home import Home, home_option
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -76,15 +77,19 @@ class CorpusReplay:
         yield from (
             self._envelope(description, job) for job, description in self._findings.descriptions()
         )
-        crashes = sorted_crashes(self._findings.found, self._options)
         reason = StopReason.REPLAYED if self._has_run else StopReason.NOTHING_LEFT
         if stop.requested:
             reason = StopReason.INTERRUPTED
         if error := error or stop.error or self._findings.error:
             reason, error = cause_of(error, self._folder)
-        failing = crashes.failing(self._options, ())
-        wall_s = time.monotonic() - self._began_s
-        yield self._envelope(crashes.finished(reason.stored(error), failing, wall_s, ()))
+        found = self._findings.found
+        end = verdicts.finished(
+            found,
+            reason.stored(error),
+            has_failed=bool(verdicts.failing(found, self._options.fail_on)),
+            wall_s=time.monotonic() - self._began_s,
+        )
+        yield self._envelope(end)
         if error is not None:
             raise error
 

@@ -12,7 +12,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import rulings
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
@@ -55,7 +54,8 @@ class EarlyRegressions:
         for job, fingerprint, failure, data, _ in postponed:
             self._offer((job.name, fingerprint), FailedInput(job, data, failure))
         for crash, failed in self._findings.smallest.items():  # such as a regression input
-            self._offer((failed.job.name, crash), failed)
+            if failed.failure.kind != "hang":  # it would take its whole time limit again
+                self._offer((failed.job.name, crash), failed)
 
     def _offer(self, key: tuple[str, str], failed: FailedInput) -> None:
         if key in self._asked:
@@ -119,7 +119,7 @@ class EarlyRegressions:
             return False  # another job has shown the same failure under its own ID
         crash = failed.as_crash(self._findings.home)
         decided = rulings.read(rulings.place(failed.job.selected.found))
-        return crash.id not in self._regressions and acceptance_of(crash, decided) is None
+        return crash.id not in self._regressions and decided.acceptance(crash) is None
 
     def _report(self, failed: FailedInput) -> Iterator[Event]:
         if not self._is_news(failed):
@@ -128,11 +128,12 @@ class EarlyRegressions:
         crash = failed.as_crash(findings.home)
         self._regressions[crash.id] = failed
         if crash.id not in findings.found:
+            tries = sure_tries(failed.job, failed.failure)
             event = self._reported[failed.job.name, crash.id] = CrashFound(
                 crash=crash.id,
                 new=True,
                 state="confirmed",
-                reproduced=f"{sure_tries(failed.failure)}/{sure_tries(failed.failure)}",
+                reproduced=f"{tries}/{tries}",
                 kind=crash.kind,
                 title=early_title(crash),
                 size_bytes=len(crash.data),
@@ -164,7 +165,9 @@ class EarlyRegressions:
             crash = failed.as_crash(findings.home).id
             found = findings.found.get(crash)
             if found is None or found.state != "confirmed":
-                events = findings.confirm(failed, failed.job, sure_tries(failed.failure))
+                events = findings.confirm(
+                    failed, failed.job, sure_tries(failed.job, failed.failure)
+                )
                 yield from ((failed.job, event) for event in events)
             findings.regressions[crash] = failed
 

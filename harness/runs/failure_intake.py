@@ -16,6 +16,7 @@ from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint as fingerprint_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.resource_growth import Growth
 from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
@@ -54,15 +55,15 @@ class FailureIntake:
     verdict arrives before or after the next failure.
     """
 
-    def __init__(self, findings: Findings, *, is_deterministic: bool) -> None:
+    def __init__(self, findings: Findings, options: Options) -> None:
         self._findings = findings
-        self._is_deterministic = is_deterministic
+        self._is_deterministic = options.mode.is_deterministic
         self._postponed: list[Occurrence] = []
         self._of_deaths: dict[str, FurtherInputs] = {}
         self._stalls: set[str] = set()
         """The fingerprints of the calls to a program that had to be stopped."""
         self.growth = Growth(findings)
-        self.unjudged = UnjudgedInputs(findings)
+        self.unjudged = UnjudgedInputs(findings, options.fail_on)
 
     @property
     def postponed(self) -> Sequence[Occurrence]:
@@ -181,8 +182,9 @@ class _Watch:
 class UnjudgedInputs:
     """The inputs that the workers of a run are still judging."""
 
-    def __init__(self, findings: Findings) -> None:
+    def __init__(self, findings: Findings, fail_on: Sequence[str]) -> None:
         self._findings = findings
+        self._fail_on = fail_on
         self._open = collections.defaultdict[RunningJob, dict[bytes, Failure | None]](dict)
         self._watches = collections.defaultdict[RunningJob, _Watch](_Watch)
 
@@ -208,15 +210,19 @@ class UnjudgedInputs:
         watch.executions = executions
         watch.stalled_s = watch.stalled_s + passed_s if is_stalled else 0.0
 
+    def is_clear(self, running: RunningJob) -> bool:
+        """Return whether the job's executions end, or its input has run long enough to count."""
+        return not 0 < self._watches[running].stalled_s < STALL_S
+
     def hand_over(self, running: RunningJob, *, was_stopped: bool) -> None:
         """Queue the open inputs of a worker that has ended for replay, before it is closed."""
         inputs = self._open.pop(running, {})
         if was_stopped and (data := self._interrupted(running)) is not None:
             inputs.setdefault(data, None)
         self._watches.pop(running, None)
-        has_hang = self._findings.has(running.job, "hang")
+        has_hang = self._findings.has_failing("hang", running.job, self._fail_on)
         for data, failure in inputs.items():
-            # Another input of a known hang would take the whole time limit for nothing.
+            # Another hang would take the whole time limit, and could not change the verdict.
             if not has_hang or (failure is not None and failure.kind != "hang"):
                 self._findings.resume(running.job, data, failure)
 

@@ -13,6 +13,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.allotment import Allotment
 from fuzzfarm.harness.runs.early_regressions import EarlyRegressions
+from fuzzfarm.harness.runs.failure_intake import UnjudgedInputs
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
@@ -21,8 +22,6 @@ from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import front_ends
 
 REVIEW_S: Final = 0.25
-LONGEST_HANG_S: Final = 10.0
-"""The longest time limit that is waited for. The comparison looks for new hangs by counted work."""
 
 
 class GateSupervisor(Supervisor):
@@ -31,7 +30,8 @@ class GateSupervisor(Supervisor):
     def __init__(self, home: Home, slots: Slots, options: Options, stop: Stop) -> None:
         super().__init__(home, slots, options, stop)
         self._early = EarlyRegressions(self._findings, options)
-        self._slow = SlowJobs(slots, options.sharing.limits_s if options.sharing else {})
+        limits_s = options.sharing.limits_s if options.sharing else {}
+        self._slow = SlowJobs(slots, limits_s, self._intake.unjudged)
 
     def events(self) -> Iterator[Envelope]:
         """Yield all events, without a second one for a crash that was reported early."""
@@ -99,11 +99,13 @@ class GateSupervisor(Supervisor):
 class SlowJobs:
     """The safeguard for jobs that follow a comparison. `limits_s` has their CPU seconds by name."""
 
-    def __init__(self, slots: Slots, limits_s: Mapping[str, float]) -> None:
+    def __init__(
+        self, slots: Slots, limits_s: Mapping[str, float], unjudged: UnjudgedInputs
+    ) -> None:
+        self._unjudged = unjudged
         self._slots = slots
         self._limits_s = limits_s
         self._used_s = collections.defaultdict[str, dict[int, float]](dict)
-        self._executions: dict[str, int] = {}
         self._hanging: set[tuple[str, str]] = set()
         self._reviewed_s = 0.0
 
@@ -122,6 +124,8 @@ class SlowJobs:
                 continue
             if cause := self._cause(running):
                 self._slots.turns.end(index, running.discovered)
+                if _subject_of(running.job) not in self._hanging:
+                    self._unjudged.hand_over(running, was_stopped=True)
                 running.finish()
                 running.limit.renew(
                     Allotment(0, {}), running.totals.executions, running.restarts + 1
@@ -138,11 +142,8 @@ class SlowJobs:
         used_s = self._used_s[name]
         for state in filter(None, map(host.status, [worker.pid, *host.descendants(worker.pid)])):
             used_s[state.pid] = state.cpu_s
-        before, self._executions[name] = self._executions.get(name), worker.executions()
-        # An execution that takes long may be a hang, which needs its whole time limit.
-        is_patient = running.job.selected.check.timeout_s > LONGEST_HANG_S
-        may_end = before != self._executions[name] or is_patient
-        if may_end and sum(used_s.values()) > self._limits_s[name]:
+        # An input that has just begun may be a hang. The next review shows whether it ends.
+        if sum(used_s.values()) > self._limits_s[name] and self._unjudged.is_clear(running):
             return "the code is slow; --executions N lifts this limit"
         return ""
 

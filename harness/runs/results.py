@@ -12,11 +12,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.planning.project_python import entry
-from fuzzfarm.harness.runs import base_verdicts, health
+from fuzzfarm.harness.runs import base_verdicts, health, verdicts
 from fuzzfarm.harness.runs.confirmation import novelty
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
-from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
@@ -199,19 +198,23 @@ def run_finished(
     unhealthy: Sequence[tuple[Job, JobNotTested]],
 ) -> Iterator[tuple[Job | None, Event]]:
     """Yield the last events of a run that ended for this reason, up to `RunFinished`."""
-    decides_news = options.mode.decides_novelty and not reason.is_error
-    if decides_news:
-        targets = (job.selected.found for job in findings.jobs.values())
-        proven = findings.kept | findings.widened
-        changes = novelty.count_as_known(findings.home, findings.found, targets, proven)
-        yield from ((findings.jobs[crash], event) for crash, event in changes)
-    crashes = sorted_crashes(findings.found, options)
+    found = findings.found
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
+    base = verdicts.NO_BASE
     if not reason.is_error:
-        crashes = yield from base_verdicts.compared(findings, options, excused)
-    failing = crashes.failing(options, excused)
-    if decides_news and options.records_returns and reason is not StopReason.INTERRUPTED:
-        novelty.record_returns(findings.home, set(crashes.regressed) - excused)
-    yield None, crashes.finished(reason.stored(error), failing, slots.passed_s(), findings.fixed)
+        base = yield from base_verdicts.compared(findings, options, excused)
+    failing = verdicts.failing(found, options.fail_on, {*excused, *base.old, *base.unsettled})
+    end = verdicts.finished(
+        found,
+        reason.stored(error),
+        has_failed=bool(failing),
+        wall_s=slots.passed_s(),
+        fixed=findings.fixed,
+        base=base,
+    )
+    is_complete = not reason.is_error and reason is not StopReason.INTERRUPTED
+    if options.mode.decides_novelty and options.records_returns and is_complete:
+        novelty.record_returns(findings.home, set(end.regressed_crashes) - excused)
+    yield None, end

@@ -39,7 +39,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.runs import fix_verdicts, results
+from fuzzfarm.harness.runs import fix_verdicts, results, verdicts
 from fuzzfarm.harness.runs.confirmation import overtime
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.corpus_updates import CorpusUpdates
@@ -103,7 +103,7 @@ class Supervisor:
         )
         self._findings = Findings(home, options.run, self._trials, self._suffix)
         self._findings.trusts_store = mode.trusts_store
-        self._intake = FailureIntake(self._findings, is_deterministic=mode.is_deterministic)
+        self._intake = FailureIntake(self._findings, options)
         has_baselines = mode.decides_novelty and options.records_returns and not options.checks_fix
         self._widened = WidenedCrashes(self._findings, self._jobs if has_baselines else ())
         self._corpus_updates = CorpusUpdates(slots)
@@ -312,8 +312,8 @@ class Supervisor:
                 yield self._envelope(Evidence(*message), running.job)
             case messages.Test(name=test, note=note, idle=True) if note:
                 self._trials.add_idle_test(running.job, test, note)
-            case Measured(verdicts=verdicts, damaged=damaged):
-                self._fallback.judge(running, verdicts, damaged)
+            case Measured():
+                self._fallback.judge(running, message.verdicts, message.damaged)
             case messages.InternalError(text=text):
                 raise InternalError(text)
             case _:
@@ -340,11 +340,16 @@ class Supervisor:
     def _take_verdicts(self) -> Iterator[Envelope]:
         """Store the crashes whose replays have ended, and act on the finished diagnoses."""
         yield from self._envelopes(self._findings.judge(self._trials.poll()))
+        self._retry_unshown()
         if self._mode.stores_witnesses_early:
             self._findings.witnesses.store(is_urgent=not self._is_working)
         if self._mode.settles_fixes_early:
             yield from self._settle_fixes()
         yield from self._envelopes(self._fallback.apply(self._time_for_restart_s()))
+
+    def _retry_unshown(self) -> None:
+        for running in self._jobs:
+            self._findings.retry_unshown(running)
 
     def _time_for_restart_s(self) -> float:
         """Return the time that a job would have if it started again with less instrumentation."""
@@ -386,10 +391,13 @@ class Supervisor:
         for running in self._jobs:
             self._findings.earlier.recurrences.take_back(running.job)
         yield from self._envelopes(self._findings.judge([]))
+        self._retry_unshown()
         self._findings.witnesses.store(is_urgent=True)
         self._trials.hurry(self._options.parallel)
         while self._trials.pending or repeating:
             urgent = self._trials.urgent + len(repeating)
+            if not is_bounded and verdicts.failing(self._findings.found, self._options.fail_on):
+                urgent -= self._trials.slow_rechecks  # they cannot change the verdict
             if extra.is_over(
                 urgent,
                 is_shortening=self._trials.is_shortening,

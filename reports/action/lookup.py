@@ -17,7 +17,7 @@ from fuzzfarm.reports.action.action_inputs import ActionInputs
 def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
     """Download any saved state that the cache lacks, and return the step's outputs."""
     private, branch = github.repository(environment)
-    found = {"private": private}
+    found = {"private": private, "mode": inputs.mode}
     if inputs.mode == "plan":  # the merged state has the histories, by which jobs share their time
         earlier_artifacts.refresh(inputs, environment, branch)
     if not inputs.runs_jobs:

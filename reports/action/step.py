@@ -23,6 +23,7 @@ from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.planning.options import new_name
+from fuzzfarm.harness.planning.request import NEWS, UNFILED
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.exit_status import SHRUNK
 from fuzzfarm.harness.support.home import Home, home_option, open_home
@@ -167,11 +168,14 @@ def _restore(
         code, error = follow("triage", "import", "--trusted", *states, "--home", str(inputs.home))
         if code:
             github.warn(f"a part of the saved crashes and event logs was not restored: {error}")
+    issue_numbers.restore(inputs.issues, Home(inputs.home))
     if inputs.missed.is_dir():
         numbers = inputs.missed / inputs.issues.relative_to(inputs.kept)
         issue_numbers.restore(numbers, Home(inputs.home))
+    # The issue numbers may come from another job, which shows nothing about this one's corpus.
+    has_own_state = any(path != inputs.issues.parent for path in inputs.kept.glob("*"))
     return saved.restore(
-        expected=inputs.kept.is_dir() or bool(environment.get(EARLIER)),
+        expected=has_own_state or bool(environment.get(EARLIER)),
         is_pull_request=environment.get("GITHUB_EVENT_NAME") in PULL_REQUESTS,
     )
 
@@ -193,7 +197,9 @@ def _run(
     else:
         budget = () if inputs.minutes is None else ("--minutes", f"{inputs.minutes:g}")
         consent = ("--yes",) if inputs.has_consent else ()
-        code, last = follow("fuzz", "run", *words, *budget, *consent, show=show)
+        # The user's own --fail-on comes later, and so wins.
+        kinds = ("--fail-on", ",".join((*NEWS, UNFILED)))
+        code, last = follow("fuzz", "run", *kinds, *words, *budget, *consent, show=show)
     if code < 0:
         code = 128 - code
     open_home(inputs.home)  # again, because the run has listed the local files that it read
@@ -210,7 +216,6 @@ def _run(
     triage.verify_fixes(end)
     triage.minimize((*end.new_crashes, *end.known_crashes))
     further = triage.further_crashes()
-    # The next run would take these crashes for known ones, and pass.
     if further and code == 0 and "new" in (inputs.arguments()["fail_on"] or "new"):
         code = 1
     return _Ran(code, last, journal, further)

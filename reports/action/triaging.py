@@ -10,7 +10,6 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import RunFinished
-from fuzzfarm.harness.runs.confirmation.novelty import of_known_bugs
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.action import github
@@ -66,13 +65,9 @@ class Triage:
 
     def further_crashes(self) -> tuple[str, ...]:
         """Return the IDs of the bugs that verifying and minimizing have found."""
-        further: list[Crash] = []
-        known: list[Crash] = []
-        for crash in self._open():
-            is_further = self._known.isdisjoint((crash.id, *crash.aliases))
-            (further if is_further else known).append(crash)
-        repeats = of_known_bugs(self._home, further, known, discover().found) if further else {}
-        return tuple(crash.id for crash in further if crash.id not in repeats)
+        return tuple(
+            crash.id for crash in self._open() if self._known.isdisjoint((crash.id, *crash.aliases))
+        )
 
     def _minimize(self, ids: Collection[str], end_s: float) -> None:
         wanted = set(ids)
@@ -96,7 +91,7 @@ class Triage:
     def _keep_confirmed(self, before: Crash) -> None:
         """Undo a minimization whose replays passed, as they can with a race.
 
-        The crash would get no issue, and the next run would pass because the crash is known.
+        The crash would get no issue.
         """
         after = store.load(self._home, before.id)
         if after.id == before.id and after.state in ("flaky", "fixed"):

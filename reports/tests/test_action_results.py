@@ -95,13 +95,12 @@ def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
     assert store.load(home, crash.id) == crash
 
 
-def test_a_further_id_of_a_known_bug_does_not_count_as_new(tmp_path):
+def test_a_further_id_is_new_even_in_the_group_of_a_known_crash(tmp_path):
     inputs = read({"RUNNER_TEMP": str(tmp_path)})
     home = open_home(inputs.home)
     member(home, "get")
     triage = Triage(inputs, Privacy(inputs, {}))
-    member(home, "hget")
-    other = member(home, "set", cause="the key is missing")
+    other = member(home, "hget")
     assert triage.further_crashes() == (other.id,)
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from collections.abc import Sequence
 from typing import Any
 
 import click
@@ -12,10 +11,8 @@ import click
 from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
-from fuzzfarm.harness.crashes.cause_groups.causes import causes_of, evidence_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.rulings import Accepted, AcceptedCause
+from fuzzfarm.harness.crashes.rulings import Accepted
 from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.home import Home, default_root, open_home
@@ -53,7 +50,7 @@ class _Terms:
 @click.option(
     "--group",
     is_flag=True,
-    help="Accept the crash's whole group, and later crashes with strong evidence of its cause.",
+    help="Accept every crash that is in its group at this time.",
 )
 @click.option("--undo", is_flag=True, help="Withdraw the acceptance.")
 @click.option(
@@ -67,7 +64,7 @@ def command(crash_id: str, undo: bool, home: pathlib.Path | None, **options: Any
     \b
     Examples:
       triage accept crash-123 --reason "fixed upstream"  # stop failing runs for it
-      triage accept crash-123 --group --reason "later"   # nor for others with its cause
+      triage accept crash-123 --group --reason "later"   # nor for the rest of its group
       triage accept crash-123 --undo                     # fail for it again
 
     The decision and the crash's input are stored in the repository.
@@ -75,8 +72,7 @@ def command(crash_id: str, undo: bool, home: pathlib.Path | None, **options: Any
     An accepted crash is still counted, but it does not make a run exit with code 1 and is not
     filed. Runs replay its input first, and report when it stops failing.
 
-    An accepted group never covers a later crash that is more severe or may be a security bug.
-    `triage split` takes a crash out of the group.
+    A later crash needs its own decision, even if it joins an accepted group.
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)
@@ -94,19 +90,14 @@ def _accept(home: Home, found: Found, crash: Crash, registry: Registry, terms: _
     if not reason:
         option = " --group" if terms.group else ""
         raise FarmError(f"a reason is required: triage accept {crash.id}{option} --reason 'TEXT'")
-    decided = before = rulings.read(rulings.place(found))
-    others = acceptances.neighbours(home, crash)
-    group = acceptances.group_members(home, crash, others, before)
-    members = [crash]
-    causes = {}
-    if terms.group:
-        members = group
-        causes = {cause.crash: cause for cause in causes_of(group, crash.id, found)}
+    decided = rulings.read(rulings.place(found))
+    group = acceptances.group_members(home, crash, acceptances.neighbours(home, crash), decided)
+    members = group if terms.group else [crash]
     folders = {member.id: regressions.folder_for(member, registry) for member in members}
     for member in members:
         title = "private crash" if terms.private else member.title
         accepted = Accepted(member.id, member.package, title, reason, terms.upstream)
-        decided = acceptances.added(decided, member, accepted, causes.get(member.id))
+        decided = acceptances.added(decided, member, accepted, crash.id if terms.group else "")
         if not terms.private:
             decided = acceptances.with_subjects(decided, member)
     path, _ = decide(home, found, lambda _: decided)
@@ -114,26 +105,11 @@ def _accept(home: Home, found: Found, crash: Crash, registry: Registry, terms: _
         _store_input(found, folders[member.id], member, registry, private=terms.private)
     click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")
     if terms.group:
-        for other in others:
-            if acceptance_of(other, decided) and not acceptance_of(other, before):
-                click.echo(f"{other.id}  accepted with it: {safe(other.title)}")
-        click.echo(_reach(members, [*causes.values()]))
-    elif left := sum(not acceptance_of(member, decided) for member in group):
+        for member in members[1:]:
+            click.echo(f"{member.id}  accepted with it: {safe(member.title)}")
+    elif left := sum(not decided.acceptance(member) for member in group):
         more = counted(left, "more crash", "es")
         click.echo(f"{crash.id}  its group has {more}; add --group to accept all", err=True)
-
-
-def _reach(members: Sequence[Crash], causes: Sequence[AcceptedCause]) -> str:
-    """Describe the later crashes that the acceptance of a group covers."""
-    clues = {
-        basis.description
-        for member, cause in zip(members, causes, strict=True)
-        for digest, basis in evidence_of(member).items()
-        if digest in cause.evidence
-    }
-    if not clues:
-        return "no later crash is covered: the group lacks strong evidence, or may be sensitive"
-    return f"later crashes are covered if they have {' or '.join(sorted(clues))}"
 
 
 def _store_input(
@@ -163,20 +139,13 @@ def _undo(home: Home, found: Found, crash: Crash, registry: Registry, *, whole_g
     before = rulings.read(rulings.place(found))
     own = {crash.id, *crash.aliases, rulings.whole(crash).id}
     # Runs advise withdrawing each fixed crash, which must leave the rest of its group accepted.
-    is_named = crash.is_open and any(cause.group in own for cause in before.accepted_causes)
+    is_named = crash.is_open and any(member.group in own for member in before.accepted_members)
     members = acceptances.accepted_with(crash, before) if whole_group or is_named else []
     decided = acceptances.withdrawn(before, {*own, *members})
-    if not members and acceptance_of(crash, decided):
-        raise FarmError(
-            f"{crash.id} is accepted with its group: add --group to withdraw all of it, or take "
-            f"the crash out with `triage split {crash.id}`"
-        )
     if decided == before:
         raise FarmError(f"{crash.id} was not accepted: nothing to undo")
     path, _ = decide(home, found, lambda _: decided)
-    still = acceptance_of(crash, decided)
-    status = f"still accepted: {safe(still.reason)}" if still else "no longer accepted"
-    click.echo(f"{crash.id}  {status}; updated {safe(str(path))}")
+    click.echo(f"{crash.id}  no longer accepted; updated {safe(str(path))}")
     for name in sorted(set(members) - own):
         click.echo(f"{name}  withdrawn with its group")
     # Go keeps the inputs of each test in a folder of its own, which only a stored crash shows.

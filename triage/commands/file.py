@@ -17,7 +17,6 @@ import click
 
 from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import rulings
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
@@ -311,7 +310,7 @@ def _candidates(request: FilingRequest, home: Home, registry: Registry) -> Itera
     }
     for crash in chosen.values():
         ruled = decided.get(crash.target, rulings.NONE)
-        accepted = acceptance_of(crash, ruled)
+        accepted = ruled.acceptance(crash)
         found = registry.found.get(crash.target)
         if accepted:
             yield Candidate(crash, leave=f"accepted: {accepted.reason}")
@@ -334,7 +333,7 @@ def _candidates(request: FilingRequest, home: Home, registry: Registry) -> Itera
             yield Candidate(
                 crash, leave="the settings allow it; give the crash ID to file it anyway"
             )
-        elif crash.state in ("new", "flaky"):
+        elif crash.state == "new" or (crash.is_open and not crash.is_failing):
             yield Candidate(
                 crash,
                 hold=f"{crash.state}: confirm it with `triage verify {crash.id}`, or give its ID "

@@ -89,7 +89,7 @@ def regression(crash: Crash, thread: Thread, last: markers.StateMarker | None) -
         return None
     if thread.closed_s is not None and failed.time_s <= thread.closed_s:
         return None
-    if crash.state in ("fixed", "flaky", "allowed"):
+    if not crash.is_failing:
         return None
     if thread.is_dismissed:
         return failed

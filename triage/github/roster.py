@@ -118,7 +118,7 @@ def _later(recorded: ReplayMarker | None, crash: Crash, close_after: int) -> Rep
 
     The newest failing version is recorded, so that an outdated fix cannot count as one.
     """
-    is_failing = crash.state not in ("fixed", "flaky", "allowed")
+    is_failing = crash.is_failing
     trial = failed(crash) if is_failing else passed(crash, close_after)
     if trial is None:
         return recorded

@@ -38,26 +38,29 @@ def test_a_group_is_accepted_split_and_withdrawn(desk, triage, tmp_path):
     first, second, third = (member(desk.home, name).id for name in ("get", "hget", "zscore"))
     assert "2 more crashes; add --group" in triage("accept", first, "--reason", "rare")[2]
     assert accepted(desk) == {first}
-    assert "the same missing error" in triage("accept", first, "--group", "--reason", "rare")[1]
-    later, last = member(desk.home, "set").id, member(desk.home, "hset").id
-    assert accepted(desk) == {first, second, third, later, last}
-    assert "rare (with the group of crash-" in triage("show", later)[1]
-    code, _, error = triage("accept", later, "--undo")
-    assert (code, f"triage split {later}" in error) == (2, True)
+    assert f"{third}  accepted with" in triage("accept", first, "--group", "--reason", "rare")[1]
+    later = member(desk.home, "set").id
+    assert accepted(desk) == {first, second, third}
+    assert "nothing to undo" in triage("accept", later, "--undo")[2]
     triage("split", second)
-    triage("split", later)
-    assert accepted(desk) == {first, third, last}
-    assert triage("accept", last, "--group", "--undo")[0] == 0
+    assert accepted(desk) == {first, third}
+    assert triage("accept", third, "--group", "--undo")[0] == 0
     assert (accepted(desk), [*tmp_path.glob(".fuzzfarm/**/crash-*")]) == (set(), [])
 
 
-def test_a_later_crash_of_a_private_acceptance_gets_no_issue(desk, triage, tmp_path):
-    first = member(desk.home, "get")
-    triage("accept", first.id, "--group", "--private", "--reason", "rare")
-    assert "out of range" not in (tmp_path / ".fuzzfarm/resp/rulings.json").read_text()
-    later = member(desk.home, "hget")
-    assert f"{later.id}  accepted: rare (with the group" in desk.file()[1]
-    assert desk.ours == []
+def test_a_group_that_an_earlier_release_accepted_covers_only_its_members(desk, triage, tmp_path):
+    first, second = (member(desk.home, name).id for name in ("get", "hget"))
+    triage("accept", first, "--group", "--private", "--reason", "rare")
+    file = tmp_path / ".fuzzfarm/resp/rulings.json"
+    assert "out of range" not in file.read_text()
+    record = json.loads(file.read_text())
+    fields = {"severity": "wrong result", "is_possible": False, "checks": [], "evidence": ["ab"]}
+    record["accepted_causes"] = [item | fields for item in record.pop("accepted_members")]
+    file.write_text(json.dumps(record))
+    member(desk.home, "set")
+    assert accepted(desk) == {first, second}
+    assert triage("accept", first, "--undo")[0] == 0
+    assert accepted(desk) == set()
 
 
 def night(farm, seed):
@@ -71,7 +74,7 @@ def night(farm, seed):
 
 
 @pytest.mark.nightly
-def test_only_another_bug_fails_a_later_night(tmp_path):
+def test_a_new_id_is_neither_accepted_nor_known_through_its_group(tmp_path):
     project = tmp_path / "project"
     (project / "seeds").mkdir(parents=True)
     (project / "pyproject.toml").write_text("[tool.fuzzfarm]\n")
@@ -82,13 +85,9 @@ def test_only_another_bug_fails_a_later_night(tmp_path):
     first = found["KeyError"]["crash"]
     assert farm.triage("accept", first, "--group", "--reason", "rare").code == 0
 
-    (project / "shop.py").write_text("\n" * 20 + SHOP)
-    code, found = night(Farm(tmp_path / "another machine", project), "only a list")
-    assert code == 0
-    assert found["TypeError"]["accepted"].endswith(f"{first}: the same failing statement)")
+    code, found = night(farm, "only a list")
+    assert (code, found["TypeError"]["new"], found["TypeError"]["accepted"]) == (1, True, "")
 
     assert farm.triage("accept", first, "--undo").code == 0
-    code, found = night(farm, "only a list")
-    assert (code, found["TypeError"]["new"], found["TypeError"]["accepted"]) == (0, False, "")
     code, found = night(farm, "has no rows")
     assert (code, found["IndexError"]["new"]) == (1, True)

@@ -114,7 +114,6 @@ def test_skipped_versions_are_reported_with_their_reason() -> None:
 
 
 def test_a_flaky_crash_is_tried_more_often() -> None:
-    """The tries, at most ten, are enough to miss the crash once in a hundred versions."""
     assert [tries_of(*counts) for counts in ((0, 0), (3, 3), (1, 2), (1, 10), (0, 3))] == (
-        [1, 1, 7, 10, 10]
+        [1, 1, 40, 200, 10]
     )

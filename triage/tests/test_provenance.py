@@ -36,7 +36,7 @@ BEFORE_ISSUE, BEFORE_FIX, FIX, LATER = (
         (None, {"provenance": LATER}, True),
         (None, {"provenance": BEFORE_ISSUE}, False),
         (FIX, {"provenance": BEFORE_FIX}, False),
-        (FIX, {"provenance": LATER, "failed": 1}, False),
+        (FIX, {"provenance": LATER, "failed": 1}, True),
         (FIX, {"provenance": LATER, "source": ""}, False),
         (FIX, {"provenance": LATER, "time_s": 1.955e9}, False),
     ],

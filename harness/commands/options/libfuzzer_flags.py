@@ -26,8 +26,8 @@ _IGNORED: Final = {
     "artifact_prefix": "crashes are stored in the state directory; see `triage list` and --home",
     "exact_artifact_path": "crashes are stored in the state directory; see `triage export`",
     "print_coverage": "`fuzz coverage` shows the lines that the corpus covers",
-    "error_exitcode": "a new crash gives exit code 1; see --fail-on",
-    "timeout_exitcode": "a new hang gives exit code 1; see --fail-on",
+    "error_exitcode": "a crash gives exit code 1; see --fail-on",
+    "timeout_exitcode": "a hang gives exit code 1; see --fail-on",
 }
 _COMMANDS: Final = {
     "merge": "`fuzz corpus prune` keeps the inputs that add coverage; --seeds DIR adds a folder",

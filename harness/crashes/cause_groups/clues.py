@@ -17,15 +17,15 @@ class Strength(enum.Enum):
     """The claim that a kind of clue can carry."""
 
     WEAK = enum.auto()
-    """The crashes are possibly related. The clue forms no group and silences no crash."""
+    """The crashes are possibly related. The clue forms no group."""
     PROBABLE = enum.auto()
-    """The clue forms a group. It identifies a bug once several of the bug's crashes share it."""
+    """The clue forms a group."""
     STRONG = enum.auto()
-    """The clue forms a group, and identifies the bug of even a single crash."""
+    """The clue forms a group, whose crashes get no issue if one of theirs was refused."""
 
 
 class Basis(enum.Enum):
-    """The kinds of clues. Stored decisions depend on the names of those that a `Trait` has."""
+    """The kinds of clues."""
 
     STATEMENT = "the same failing statement", Strength.STRONG, 3.0
     RAISED = "the same error of one function", Strength.STRONG, 3.0

@@ -18,7 +18,6 @@ from packaging.version import Version
 
 from fuzzfarm.harness.crashes import rulings, subject_identity
 from fuzzfarm.harness.crashes.cause_groups import traces
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids, sharing
 from fuzzfarm.harness.crashes.cause_groups.cores import same_core
 from fuzzfarm.harness.crashes.cause_groups.demonstrated import has_fields, same_demonstration
@@ -103,7 +102,7 @@ def groups_of(
     for crash in sorted(crashes, key=_simplicity):
         ruled = decided.get(crash.target, rulings.NONE)
         is_fixed = not crash.is_open
-        is_accepted = acceptance_of(crash, ruled) is not None
+        is_accepted = ruled.acceptance(crash) is not None
         apart = ""
         if crash.split or ruled.keeps_apart(crash):
             apart = crash.id

@@ -8,7 +8,6 @@ from typing import Final
 
 from fuzzfarm.harness.corpora import corpus_secrets
 from fuzzfarm.harness.crashes import regressions
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.distributed.results.crashes import Crashes, SharedCrash
 from fuzzfarm.harness.distributed.results.untrusted import printable
@@ -16,6 +15,7 @@ from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.output.crash_description import describe, early_title, has_choices
 from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.runs import verdicts
 from fuzzfarm.harness.runs.confirmation import novelty
 from fuzzfarm.harness.support.home import home_option
 
@@ -69,7 +69,7 @@ class CrashEvents:
             failed, tries = crash.example.failed, crash.example.tries  # an earlier run judged it
         self.of_job[job].add(crash.id)
         before = self.found.get(crash.id)
-        accepted = acceptance_of(crash, self._crashes.rulings[crash.target])
+        accepted = self._crashes.rulings[crash.target].acceptance(crash)
         event = CrashFound(
             crash=crash.id,
             new=accepted is None and entry.is_new,
@@ -87,6 +87,7 @@ class CrashEvents:
             weakness=crash.grounds.weakness,
             is_optional=crash.is_optional,
             cause=cause_of(crash),
+            is_tracked=verdicts.is_tracked(crash, self._jobs[job]),
         )
         if before is None:
             for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
@@ -109,12 +110,6 @@ class CrashEvents:
     def record_returns(self, names: Collection[str]) -> None:
         """Store that the run's verdict has reported the returns of these crashes."""
         novelty.record_returns(self._home, names)
-
-    def count_as_known(self) -> Iterator[tuple[str, Event]]:
-        """Yield the events for the new crashes that turn out to belong to known bugs."""
-        targets = (job.selected.found for job in self._jobs.values())
-        for crash, event in novelty.count_as_known(self._home, self.found, targets):
-            yield self._first_job[crash], event
 
     def fixed(self) -> dict[str, str]:
         """Return the titles of the stored crashes that passed on the nodes and failed on none."""

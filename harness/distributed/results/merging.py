@@ -32,7 +32,7 @@ from fuzzfarm.harness.output import blocked, outlook
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs import health, run_status
+from fuzzfarm.harness.runs import health, verdicts
 from fuzzfarm.harness.runs.job_history import JobHistory
 from fuzzfarm.harness.support.exit_status import BROKEN
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -182,17 +182,19 @@ class Merger:
         merged += self._final_results()
         is_cut_short = reason.is_cut_short
         unhealthy = {} if is_cut_short else dict(self._unhealthy())
-        merged += [] if is_cut_short else crashes.count_as_known()
         merged += [*unhealthy.items(), *crashes.descriptions()]
         # A check that fails before it calls the subject has not found a bug in the subject.
         broken = [job for job, problem in unhealthy.items() if problem.reason == health.UNREACHED]
-        kinds = run_status.sorted_crashes(crashes.found, self._options)
         excused = crashes.only_of(broken)
-        failing = kinds.failing(self._options, excused)
+        end = verdicts.finished(
+            crashes.found,
+            reason.stored(error),
+            has_failed=bool(verdicts.failing(crashes.found, self._options.fail_on, excused)),
+            wall_s=self._clock() - self._began_s,
+            fixed=fixed,
+        )
         if not is_cut_short:
-            crashes.record_returns(set(kinds.regressed) - excused)
-        wall_s = self._clock() - self._began_s
-        end = kinds.finished(reason.stored(error), failing, wall_s, fixed)
+            crashes.record_returns(set(end.regressed_crashes) - excused)
         return self._envelope([*merged, (None, end)])
 
     def _merge(self, node: str, name: str | None, event: Event) -> _Merged:

@@ -119,7 +119,7 @@ def test_sixty_tests_with_one_remark_have_one_line(show):
         ((), "open", "known"),
         (("regressed",), "open", "regressed,known"),
         (("new", "possible"), "open", "new,possible,known"),
-        (("possible",), "possible", "new,regressed,possible,known"),
+        (("new", "regressed", "possible"), "possible", "new,regressed,possible,known"),
         (("new", "regressed"), "possible", None),
         (("new", "regressed"), "accepted", None),
         (("new", "regressed"), "failing", None),

@@ -79,7 +79,7 @@ def test_the_command_line_of_a_request_means_the_same() -> None:
         ({"seconds": 5, "minutes": 1}, "cannot be combined"),
         ({"jobs": 0}, "of 1 or more"),
         ({"scale": 0}, "above 0"),
-        ({"fail_on": ["old"]}, "any of new, regressed, known"),
+        ({"fail_on": ["old"]}, "any of new, regressed, unfiled, known"),
     ],
 )
 def test_an_invalid_request_is_rejected_in_one_line(record: Any, message: str) -> None:

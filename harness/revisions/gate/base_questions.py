@@ -64,7 +64,19 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: FailingC
     if front_ends.is_of_package(job.name) and not is_several:
         inputs += tuple(call_variants(crash.data, code))
     ways = _ways(home, code, tree, FailureRepeats(crash, job, inputs))
-    return Question(crash, job.environment, ways, uses_values=failing.uses_values)
+    return Question(
+        _with_latest_rate(crash), job.environment, ways, uses_values=failing.uses_values
+    )
+
+
+def _with_latest_rate(crash: Crash) -> Crash:
+    """Return a crash with the rate of this gate, because an earlier replay may have been lucky."""
+    failing = [trial for trial in crash.trials.values() if trial.failed]
+    if not failing:
+        return crash
+    latest = max(failing, key=lambda trial: trial.time_s)
+    example = dataclasses.replace(crash.example, failed=latest.failed, tries=latest.tries)
+    return dataclasses.replace(crash, example=example)
 
 
 def of_repeats(

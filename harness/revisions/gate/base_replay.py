@@ -256,8 +256,11 @@ class _Base:
         crashes = [dataclasses.replace(crash, example=it) for it in examples]
         # The inputs of an unnamed crash may be different bugs, so the base must have them all.
         needs_all = is_unnamed(crash.example.failure)
+        # An old race must not look new because the base was lucky, so it gets as many tries.
         if selected.check.fails_by_chance and not needs_all:
-            crashes *= SURE  # an old race must not look new because the base was lucky once
+            crashes *= SURE
+        elif crash.example.failed == crash.example.tries and not needs_all:
+            crashes += crashes[:1] * (min(crash.example.tries, SURE) - 1)
         found = attempts(builder.home, crashes, selected, question.environment, deterministic=True)
         without = OnBase.LACKS
         with contextlib.closing(found):

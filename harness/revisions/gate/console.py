@@ -85,9 +85,7 @@ class GateConsole:
         record = self._record
         run = _without_possible_bugs(run)
         for found in filter(None, map(record.found.get, run.flaky_crashes)):
-            is_flaky = found.state != "unconfirmed"
-            reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
-            _print_stderr(f"{reason}: {crash_line(found)}")
+            _print_stderr(f"flaky, because it passes in every clean replay: {crash_line(found)}")
         judged = (*run.new_crashes, *run.known_crashes, *run.flaky_crashes, *run.possible_crashes)
         for found in (found for crash, found in record.found.items() if crash not in judged):
             _print_stderr(

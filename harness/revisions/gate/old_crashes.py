@@ -78,14 +78,15 @@ class GateBase:
         old, new, reasons, doubts = [], [], {}, []
         unsettled: dict[str, str] = {}
         for crash, answer in zip(crashes, answers, strict=False):
-            # As for any unknown base, a crash that was not stored earlier counts as new.
+            # A crash that was not stored earlier counts as new, even if time has ended.
             if answer.outcome is OnBase.UNASKED and (
-                signals.received() or not self._is_brought(crash, OnBase.UNKNOWN)
+                signals.received() or crash.is_known or crash.is_possible
             ):
                 unsettled[crash.crash] = answer.reason
             elif answer.outcome is OnBase.SAME:
                 old.append(crash.crash)
-            elif self._is_brought(crash, answer.outcome):
+            # Only the base can show that the unusual input of a possible bug is valid.
+            elif answer.outcome is OnBase.PASSES or not crash.is_possible:
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
             elif crash.is_possible and not _is_type_error(store.load(self.home, crash.crash)):
@@ -192,26 +193,6 @@ class GateBase:
         file = os.path.realpath(frame.file)
         points = (point for hunk in self.code.change.hunks for point in hunk.own)
         return any(point.file == file and point.line <= frame.line <= point.end for point in points)
-
-    def _is_brought(self, crash: FailingCrash, outcome: OnBase) -> bool:
-        if crash.is_possible:  # only the base can show that its unusual input is valid
-            return outcome is OnBase.PASSES
-        return not (crash.is_known and outcome is OnBase.UNKNOWN and self._is_older(crash.crash))
-
-    def _is_older(self, name: str) -> bool:
-        """Return whether a known crash may have been seen without the change."""
-        changes, crash = self.code.changes, pending.known(self.known, (name,))
-        if not changes.commit or not isinstance(crash, Crash):
-            return True
-        based_s = git.output_or_empty(changes.root, "log", "-1", "--format=%ct", changes.commit)
-        if crash.first_s < int(based_s or 0):
-            return True
-        files = {frame.file for frame in frames_of(crash.example.failure)}
-        if any(str(file) in files and not changes.before(file) for file in changes.files):
-            return False
-        own = git.output_or_empty(changes.root, "rev-list", f"{changes.commit}..HEAD").split()
-        origins = [trial.provenance for trial in crash.trials.values() if trial.failed]
-        return any(not (origin.is_modified or origin.commit in own) for origin in origins)
 
     def _answers(self, asked: Sequence[FailingCrash | FailureRepeats]) -> list[BaseAnswer]:
         answers: dict[int, BaseAnswer] = {}

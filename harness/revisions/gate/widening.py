@@ -92,7 +92,7 @@ def _failing_each_time(
     failure = attempt()
     if failure is None:
         return None
-    repeats = sure_tries(failure) - 1
+    repeats = sure_tries(job, failure) - 1
     is_sure = all(attempt() for _ in range(repeats))
     return FailedInput(job, data, failure) if is_sure else None
 

@@ -13,14 +13,14 @@ import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.corpora import corpus_secrets
-from fuzzfarm.harness.crashes import dismissal, rulings, withheld
+from fuzzfarm.harness.crashes import chance, dismissal, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
+from fuzzfarm.harness.failures import unfinished
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
@@ -37,6 +37,7 @@ from fuzzfarm.harness.output.crash_description import (
 )
 from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs import verdicts
 from fuzzfarm.harness.runs.confirmation import novelty, preceding_inputs, rechecks
 from fuzzfarm.harness.runs.confirmation.earlier_inputs import EarlierInputs, is_accepted_elsewhere
 from fuzzfarm.harness.runs.confirmation.known_failures import (
@@ -47,6 +48,7 @@ from fuzzfarm.harness.runs.confirmation.known_failures import (
 from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, ReplayPurpose, Suspect, Verdict
 from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.failure_recorder import recorded_values
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -71,6 +73,8 @@ class Findings:
         self._provisional: dict[tuple[str, str], Verdict] = {}
         self._unrepeated: set[tuple[str, str]] = set()
         """The failures that their workers have reported, but not tried again yet."""
+        self._unshown: dict[tuple[str, str], Verdict] = {}
+        """The latest verdict on each failure whose replays have all passed."""
         self._jobs: dict[str, Job] = {}
         self.earlier = EarlierInputs(home, trials)
         self.witnesses = WitnessCollection(
@@ -210,11 +214,37 @@ class Findings:
     def resume(self, job: Job, data: bytes, failure: Failure | None) -> None:
         """Queue an input that its worker could not finish judging. It is a crash if it fails.
 
-        If there is no time to replay it, `failure` is stored as unconfirmed.
+        If there is no time to replay it, it is stored as an unconfirmed crash.
         """
-        self._trials.add(
-            Suspect(job, "", failure or UNSEEN, data, ReplayPurpose.TRIED_OUT, is_unjudged=True)
-        )
+        failure = failure or unfinished.failure_of(data)
+        self._trials.add(Suspect(job, "", failure, data, ReplayPurpose.TRIED_OUT, is_unjudged=True))
+
+    def retry_unshown(self, running: RunningJob) -> None:
+        """Queue further replays of the job's failures that may have passed by chance."""
+        totals = running.totals
+        for (name, fingerprint), last in [*self._unshown.items()]:
+            if name != running.job.selected.name:
+                continue
+            wanted = chance.replays_to_show(totals.failures[fingerprint], totals.executions)
+            if wanted > 2 * last.tries:
+                del self._unshown[name, fingerprint]
+                self._trials.add(dataclasses.replace(last.suspect, replays=wanted, can_wait=False))
+
+    def _note_if_unshown(self, verdict: Verdict, known: Known) -> None:
+        suspect = verdict.suspect
+        key = (suspect.job.selected.name, suspect.fingerprint)
+        if known.settled:
+            self._unshown.pop(key, None)
+        elif known.crash and suspect.may_be_rare and verdict.tries >= suspect.most_tries:
+            if suspect.replays > 1 or not known.is_retried:
+                self._unshown[key] = verdict
+            known.is_retried = True
+
+    def has_failing(self, kind: str, job: Job, fail_on: Collection[str]) -> bool:
+        """Return whether a crash of this kind in the job makes the run fail."""
+        own = {name: self.found[name] for name in self._crashes_of(job)}
+        failing = (own[name] for name in verdicts.failing(own, fail_on))
+        return not self._is_gate and any(event.kind == kind for event in failing)
 
     def has(self, job: Job, kind: str) -> bool:
         """Return whether the job has a crash of this kind, such as `leak`."""
@@ -318,7 +348,7 @@ class Findings:
         return {crash for crash in mine - others if crash}
 
     def judge(
-        self, verdicts: list[Verdict]
+        self, results: list[Verdict]
     ) -> Iterator[tuple[Job, CrashFound | Noticed | Evidence]]:
         """Store the results of reproduction attempts, and yield the events for them.
 
@@ -327,7 +357,7 @@ class Findings:
         """
         while self._unreported:
             yield self._unreported.pop(0)
-        for verdict in (*self.earlier.recurrences.take_verdicts(), *verdicts):
+        for verdict in (*self.earlier.recurrences.take_verdicts(), *results):
             suspect = verdict.suspect
             if suspect.regression == ReplayPurpose.WITNESS:
                 self.witnesses.judge(verdict)
@@ -343,10 +373,12 @@ class Findings:
             is_open = not verdict.tries and suspect.failure is not UNSEEN
             if suspect.regression and not verdict.failed and not is_open:
                 continue
-            key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
+            name = suspect.fingerprint or verdict.fingerprint or suspect.failure.about
+            key = (suspect.job.selected.name, name)
             known = self._known.setdefault(key, Known(doubts.size(suspect.data)))
             known.unrecorded += self._early_counts.pop(key, 0)
             event = self._store(verdict, known)
+            self._note_if_unshown(verdict, known)
             if event is not None:
                 yield suspect.job, event
             if verdict.is_cut_short and known.crash:
@@ -402,7 +434,9 @@ class Findings:
         """Store the crash of a verdict, and return an event if there is news about it."""
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
-            return None  # the worker was killed from outside, whatever its input was
+            if verdict.tries:
+                return None  # the worker was killed from outside, whatever its input was
+            verdict = dataclasses.replace(verdict, failure=unfinished.failure_of(suspect.data))
         if known.settled and not verdict.failed:
             return None  # a smaller input of a known crash, which did not reproduce
         job = suspect.job
@@ -411,7 +445,7 @@ class Findings:
             replay_cases.occurrence(job, failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
-            count=0 if verdict.is_shortened else 1,
+            count=0 if verdict.is_shortened or (suspect.replays > 1 and known.crash) else 1,
             taken_ids=self.earlier.kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
@@ -425,7 +459,7 @@ class Findings:
             self._notice(warning)
         if not {crash.id, suspect.regression}.isdisjoint(occurrence.taken_ids):
             self.kept.add(crash.id)
-        accepted = acceptance_of(crash, decided)
+        accepted = decided.acceptance(crash)
         known.note(verdict, crash, occurrence.count)
         self._note(crash.id, job, occurrence)
         before = self.found.get(crash.id)
@@ -439,8 +473,7 @@ class Findings:
             example = crash.example
             verdict = dataclasses.replace(verdict, failed=example.failed, tries=example.tries)
         if before is not None:
-            # A better example may show that an accepted group does not cover the crash after all.
-            new = crash.runs.keys() == {self._run} if before.accepted else before.new
+            new = before.new
         return self._announce(crash, verdict, accepted, is_new=new)
 
     def _announce(
@@ -465,6 +498,7 @@ class Findings:
             is_optional=crash.is_optional and crash.id not in self.kept,
             former=self._withdraw_aliases(crash) if verdict.failed else (),
             cause=cause_of(crash),
+            is_tracked=verdicts.is_tracked(crash, verdict.suspect.job),
         )
         self.found[crash.id] = event
         return event

@@ -29,6 +29,8 @@ class Known:
     """The lowest `Failure.weakness` so far. `smallest_bytes` is of an input that has it."""
     crash: str | None = None
     settled: bool = False
+    is_retried: bool = False
+    """Whether one of its inputs has been chosen for the replays that look for a rare failure."""
     improvements: int = 0
     unrecorded: int = 0
     differs: bool = False

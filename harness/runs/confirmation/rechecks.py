@@ -14,6 +14,8 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.witness_replays import selects
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.request import UNFILED
+from fuzzfarm.harness.runs import verdicts
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
 
@@ -56,9 +58,10 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
 
 
 def postponed(crashes: Sequence[Crash], job: Job, options: Options) -> set[str]:
-    """Return the IDs of the crashes whose replays would take too much of the run's time."""
-    if "known" in options.fail_on:  # the exit code depends on them
-        return set()
+    """Return the IDs of the crashes whose replays are slow, and cannot change the verdict."""
+    # A gate asks its base about each crash, unless an issue shows that it is not the change's.
+    fail_on = (*options.fail_on, UNFILED) if options.compare_with_base else options.fail_on
+    crashes = [crash for crash in crashes if not verdicts.needs_verdict(crash, job, fail_on)]
     able = job.usual_engine.capabilities
     if able.repeats_trials or able.is_finite:
         return {crash.id for crash in crashes if not _needs_replay(crash, job)}

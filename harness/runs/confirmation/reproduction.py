@@ -14,6 +14,7 @@ import pathlib
 import time
 from collections.abc import Hashable, Iterator
 
+from fuzzfarm.harness.crashes import chance
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.meaning import attached
 from fuzzfarm.harness.jobs import replay_meaning
@@ -31,12 +32,16 @@ SURE = 5
 """The number of attempts that must all fail to confirm a crash in a deterministic run."""
 SURE_HANG = 3
 """The lower number of attempts for a failure that takes a whole limit on time or memory."""
+LONG_LIMIT_S = 20.0
+"""The time limit that no input exceeds by bad luck, so that one attempt confirms a hang."""
 MANY = 3
 """The number of waiting replays above which it pays to import a subject in more processes."""
 SLOW_S = 1.0
 """The wall-clock seconds after which a replay no longer keeps new failures waiting."""
 MOST_SLOW = 2
 """The number of such replays that may run in addition to the usual number."""
+RARE_S = 8.0
+"""The seconds of replays after which a trial stops looking for a failure that happens by chance."""
 
 
 class _Stage(enum.IntEnum):
@@ -62,6 +67,8 @@ class _Trial:
     began_s: float = 0.0
     """The time at which the current replay began, after any import of the subject."""
     tries: int = 0
+    spent_s: float = 0.0
+    """The seconds that its replays have taken, without imports."""
     search: preceding_inputs.Search | None = None
     """The search for required earlier inputs, which starts once the input has passed on its own."""
     failed: int = 0
@@ -73,6 +80,11 @@ class _Trial:
     def is_urgent(self) -> bool:
         """Whether the result of the run depends on the verdict."""
         return self.stage < _Stage.SHORTENING
+
+    @property
+    def has_patience(self) -> bool:
+        """Whether it may go on looking for a failure that happens by chance."""
+        return self.spent_s < RARE_S and not self.suspect.is_spare()
 
     @property
     def activity(self) -> Activity:
@@ -137,6 +149,13 @@ class Trials:
         return sum(trial.is_urgent for trial in self._open_trials) + self._ranks.pending
 
     @property
+    def slow_rechecks(self) -> int:
+        """The number of urgent inputs that belong to stored crashes, once one of them is slow."""
+        stored = [trial for trial in self._open_trials if trial.is_urgent and trial.suspect.stored]
+        is_slow = any(trial in self._running and self._is_slow(trial) for trial in stored)
+        return len(stored) if is_slow else 0
+
+    @property
     def is_deterministic(self) -> bool:
         """Whether the replays are those of a gate."""
         return self._deterministic
@@ -168,6 +187,7 @@ class Trials:
             if outcome is None:
                 continue
             del self._running[trial]
+            trial.spent_s += time.monotonic() - trial.began_s
             self._charge(trial.suspect.job, trial.activity, time.monotonic() - trial.submitted_s)
             if trial.search is not None:
                 verdicts += self._continue_search(trial, outcome)
@@ -230,6 +250,7 @@ class Trials:
         trial.tries += 1
         suspect = trial.suspect
         may_go_on = outcome.refused is None and not suspect.is_spare()
+        may_go_on &= suspect.replays == 1 or trial.has_patience
         if outcome.failure is not None and outcome.fingerprint is not None:
             trial.failed += 1
             if outcome.smaller:
@@ -237,13 +258,17 @@ class Trials:
             trial.last = Verdict(
                 suspect, outcome.failure, outcome.fingerprint, trial.failed, trial.tries
             )
-            if self._is_to_fail_again(trial.last):
+            if self._is_to_fail_again(trial, trial.last):
                 self._queue_again(trial, suspect.data)
             else:
                 yield trial.last
                 yield from self._begin_shrinking(trial, trial.last)
         elif trial.last is not None:  # it has both failed and passed, and so is flaky
-            yield dataclasses.replace(trial.last, tries=trial.tries)
+            trial.last = dataclasses.replace(trial.last, tries=trial.tries)
+            if may_go_on and self._is_to_fail_again(trial, trial.last):
+                self._queue_again(trial, suspect.data)
+            else:
+                yield trial.last
         elif outcome.is_blocked and not suspect.regression:
             self._dismiss(suspect)
         elif may_go_on and trial.tries < suspect.most_tries:
@@ -284,12 +309,15 @@ class Trials:
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""
 
-    def _is_to_fail_again(self, last: Verdict) -> bool:
-        """Return whether the input must fail once more to be confirmed."""
-        enough = sure_tries(last.failure)
+    def _is_to_fail_again(self, trial: _Trial, last: Verdict) -> bool:
+        """Return whether the input must fail once more, to confirm it or to measure its rate."""
+        if last.failed >= sure_tries(last.suspect.job, last.failure):
+            return False
+        if last.failed < last.tries:  # the rate decides how often other code has to pass
+            return trial.has_patience and last.tries < chance.MOST_REPLAYS
         if last.suspect.regression and last.suspect.is_spare():  # it only adds a witness
             return False
-        return self._deterministic and last.failed == last.tries < enough
+        return self._deterministic or last.suspect.replays > 1
 
     def _continue_search(self, trial: _Trial, outcome: ReplayOutcome | None) -> Iterator[Verdict]:
         """Continue the search for earlier inputs, and yield any verdict when it ends."""
@@ -326,6 +354,8 @@ class Trials:
         for trial in sorted(self._open_trials, key=lambda trial: (not trial.search, trial.stage)):
             if trial.stage is _Stage.SHORTENING and trial.last is not None:
                 verdict = dataclasses.replace(trial.last, is_shortened=True, is_cut_short=True)
+            elif trial.last is not None and trial.search is None:
+                verdict = trial.last
             else:
                 verdict = _not_reproduced(trial.suspect, trial.tries if trial.search else 0)
             verdicts.append(verdict)
@@ -385,6 +415,8 @@ def _not_reproduced(suspect: Suspect, tries: int) -> Verdict:
     return Verdict(suspect, suspect.failure, suspect.fingerprint, 0, tries)
 
 
-def sure_tries(failure: Failure) -> int:
+def sure_tries(job: Job, failure: Failure) -> int:
     """Return the number of attempts that confirm a failure in a deterministic run."""
+    if failure.kind == "hang" and job.selected.check.timeout_s >= LONG_LIMIT_S:
+        return 1
     return SURE_HANG if failure.kind in ("hang", "memory") else SURE

@@ -6,12 +6,13 @@ import dataclasses
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.crashes import pending
+from fuzzfarm.harness.crashes import chance, dismissal, pending
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.events.events import Evidence
+from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.jobs import input_conversion, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import ReplayOutcome
@@ -50,7 +51,7 @@ class StoredCrashes:
         inputs = rechecks.inputs_for(crash, job)
         self._rechecks[job.name, crash.id] = _Recheck(crash, inputs)
         for data in inputs:
-            self._trials.add(Suspect(job, "", UNSEEN, data, crash.id, stored=True))
+            self._trials.add(_replay_of(job, crash, data))
         if crash.state == "fixed":  # only a part of the bug may have returned
             line = exact_fingerprint(crash)
             for data in further_inputs(crash, job)[:MOST_OF_FIXED]:
@@ -62,7 +63,7 @@ class StoredCrashes:
         """Pass one input of a crash that is expected to fail to `submit`."""
         first, *others = rechecks.inputs_for(crash, job)
         self._rechecks[job.name, crash.id] = _Recheck(crash, [first], spared=others)
-        submit(Suspect(job, "", UNSEEN, first, crash.id, stored=True))
+        submit(_replay_of(job, crash, first))
 
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Note a verdict, and yield the evidence once all inputs of its crash have one."""
@@ -89,6 +90,11 @@ class StoredCrashes:
         passing = [
             data for data in outcomes if not replay_evidence.gap_in(outcomes[data], job, crash)
         ]
+        if is_unfinished(crash.example.failure):
+            if not (passing or verdicts[-1].failed):
+                return ""
+            dismissal.set_aside(self._home, crash.id)  # a failure is stored under its own ID
+            return "its input ran to the end" if passing else "it was replayed and failed"
         examples = {crash.data, *(sample.data for sample in crash.other_cases)}
         if crash.other_cases and passing:
             crashes.add(self._home, crash.id, lambda known: without_examples(known, passing))
@@ -134,6 +140,11 @@ class StoredCrashes:
                 of_job.setdefault(job.name, (job, []))[1].append(unshown)
         self._unshown.clear()
         return [*of_job.values()]
+
+
+def _replay_of(job: Job, crash: Crash, data: bytes) -> Suspect:
+    replays = chance.replays_to_rule_out(crash.example.failed, crash.example.tries)
+    return Suspect(job, "", UNSEEN, data, crash.id, stored=True, replays=replays)
 
 
 def _still_fixed(crash: Crash, job: Job, unshown: Unshown) -> Crash:

@@ -57,16 +57,26 @@ class Suspect:
     """Whether its worker was stopped before it could rank the input."""
     values: Meaning | None = None
     """The values that a test case had in its worker, unless `data` carries them already."""
+    replays: int = 1
+    """The number of attempts for a failure that may happen by chance, if the usual is too low."""
 
     @property
     def most_tries(self) -> int:
         """The number of passing attempts after which the crash is flaky; 0 skips reproduction."""
+        if self.replays > 1:
+            return self.replays
         if self.regression:
             is_random = self.job.usual_engine.capabilities.repeats_trials
             if is_random and self.stored:
                 return PASSES_FOR_A_FIX
             return 1
         return self.job.selected.check.reproduction_attempts(TRIES)
+
+    @property
+    def may_be_rare(self) -> bool:
+        """Whether many replays may show a worker's failure. Suites and trials repeat their own."""
+        able = self.job.usual_engine.capabilities
+        return not (self.regression or able.is_finite or able.repeats_trials)
 
     @property
     def may_be_left_behind(self) -> bool:
@@ -76,7 +86,7 @@ class Suspect:
         """
         engine = self.job.usual_engine
         replays_sequences = engine.is_python and not engine.capabilities.is_finite
-        return self.failure.kind in _STATE_DEPENDENT and replays_sequences
+        return self.failure.kind in _STATE_DEPENDENT and replays_sequences and self.replays == 1
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -2,7 +2,8 @@
 
 import pytest
 
-from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.crashes import input_records, regressions, store
+from fuzzfarm.harness.crashes.cause_groups.tests.test_grouping import raised
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.events import (
@@ -100,19 +101,20 @@ def test_the_summary_gives_the_totals_and_the_reasons(tmp_path):
 
 @pytest.mark.parametrize(("fail_on", "expected"), [(("new",), 0), (("new", "known"), 3)])
 def test_an_open_crash_counts_once_and_is_tested_by_any_of_its_jobs(tmp_path, fail_on, expected):
-    owed = Evidence("open crash", ("crash-1", "crash-2", "crash-3"), False, "nothing replayed it")
+    third = store.absorb(open_home(tmp_path), raised("KeyError", 1))[0].id
+    owed = Evidence("open crash", ("crash-1", "crash-2", third), False, "nothing replayed it")
     reports = [
         (ONE, owed),
         (TWO, owed._replace(names=("crash-1", "crash-2"))),
         (ONE, Evidence("open crash", ("crash-1",), True, "it still fails")),
         (TWO, Evidence("open crash", ("crash-2",), True, "it still fails")),
-        (ONE, Evidence("open crash", ("crash-3",), False, "its test is skipped")),
+        (ONE, Evidence("open crash", (third,), False, "its test is skipped")),
     ]
     items, code = settle(tmp_path, [*BOTH, *reports], {"fail_on": fail_on})
     assert code == expected
     assert [*account_lines.lines(items)] == [
         "tested 2 of 2 jobs, 2 of 3 open crashes",
-        "  not tested: crash-3: its test is skipped",
+        f"  not tested: {third}: its test is skipped",
     ]
 
 

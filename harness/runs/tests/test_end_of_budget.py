@@ -11,13 +11,10 @@ import types
 
 import pytest
 
-from fuzzfarm.harness.events.events import CrashFound
 from fuzzfarm.harness.jobs.plan import make_jobs
-from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation import overtime
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.reproduction import Trials
-from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
@@ -134,11 +131,11 @@ def test_a_native_crash_that_is_being_replayed_is_confirmed(farm, binary, variab
 @pytest.mark.nightly
 def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(farm, binary):
     done = run_until_marked(farm, binary, overtime_s=0)
-    assert done.code == 1, done.stdout + done.stderr
+    assert done.code == 3, done.stdout + done.stderr
     ((name, crash),) = farm.crashes.items()
     assert (crash["state"], "first_bug" in crash["title"]) == ("new", True)
     assert f"`triage verify {name}`" in done.stderr
-    assert farm.triage("verify", name, "--times", "1").code == 0
+    assert farm.triage("verify", name, "--times", "1").code == 1
     assert {it: record["state"] for it, record in farm.crashes.items()} == {name: "confirmed"}
 
 
@@ -150,26 +147,38 @@ def test_the_next_run_confirms_an_unconfirmed_crash(farm):
     is_slow = f"pathlib.Path('{seen}').exists() and pathlib.Path('{slow}').exists()"
     body = f"if {is_slow}: MARK.touch(); time.sleep(3600)\n"
     selection = harness(farm, f"{body}pathlib.Path('{seen}').touch()\nraise KeyError")
-    assert run_until_marked(farm, selection, overtime_s=0).code == 1
+    assert run_until_marked(farm, selection, overtime_s=0).code == 3
     assert [it["state"] for it in farm.said("CrashFound")] == ["unconfirmed"]
     slow.unlink()
-    assert farm.fuzz("run", selection, "--executions", "1").code == 0
+    assert farm.fuzz("run", selection, "--executions", "1").code == 1
     assert [it["state"] for it in farm.crashes.values()] == ["confirmed"]
 
 
 @pytest.mark.parametrize(
-    ("changes", "fail_on", "unjudged"),
+    ("ending", "code", "titles"),
     [
-        ({}, ("new",), ("crash-1",)),
-        ({}, (), ()),
-        ({"accepted": "harmless"}, ("new",), ()),
-        ({"state": "confirmed", "reproduced": "1/1"}, ("new",), ()),
+        pytest.param("pass", 0, [], id="passing"),
+        pytest.param("raise KeyError", 1, ["KeyError"], id="failing", marks=pytest.mark.nightly),
     ],
 )
-def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unjudged):
-    found = CrashFound("crash-1", False, "unconfirmed", "", "exception", "title", 1, "")
-    options = Options("run", (), 1, 1, 1, "", fail_on=fail_on)
-    assert sorted_crashes({"crash-1": found._replace(**changes)}, options).unjudged == unjudged
+@pytest.mark.parametrize("judge", ["run", pytest.param("verify", marks=pytest.mark.nightly)])
+@pytest.mark.integration
+def test_an_unfinished_input_is_stored_until_a_replay_judges_it(farm, judge, ending, code, titles):
+    slow = marker_file(farm).with_name("slow")
+    slow.touch()
+    body = f"if pathlib.Path('{slow}').exists(): time.sleep(1.5); MARK.touch(); time.sleep(3600)"
+    selection = harness(farm, f"{body}\n{ending}")
+    done = run_until_marked(farm, selection, "-timeout=3000", overtime_s=0)
+    assert done.code == 3, done.stdout + done.stderr
+    ((name, crash),) = farm.crashes.items()
+    assert (crash["title"].partition(":")[0], name in done.stderr) == ("unfinished input", True)
+    slow.unlink()
+    if judge == "run":
+        done = farm.fuzz("run", selection, "-timeout=3000", "--executions", "1")
+    else:
+        done = farm.triage("verify", name)
+    assert done.code == code, done.stdout + done.stderr
+    assert [crash["title"].split()[0] for crash in farm.crashes.values()] == titles
 
 
 @pytest.mark.parametrize(

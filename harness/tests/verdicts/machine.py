@@ -9,13 +9,14 @@ import hypothesis
 from hypothesis import stateful
 from hypothesis import strategies as st
 
+from fuzzfarm.harness.tests.verdicts.failures.session import FAILURES, FailureSession
 from fuzzfarm.harness.tests.verdicts.inputs.project import Kind
 from fuzzfarm.harness.tests.verdicts.inputs.session import InputSession
 from fuzzfarm.harness.tests.verdicts.layouts.session import LAYOUTS, LayoutSession
 from fuzzfarm.harness.tests.verdicts.session import Session, Step
 from fuzzfarm.harness.tests.verdicts.subjects.session import SUBJECTS, SubjectSession
 
-KINDS = (LAYOUTS, *(kind.value for kind in Kind), SUBJECTS)
+KINDS = (LAYOUTS, *(kind.value for kind in Kind), SUBJECTS, FAILURES)
 COMMANDS_IN_A_SESSION = 12
 
 
@@ -57,6 +58,8 @@ class Maintainer(stateful.RuleBasedStateMachine):
 
 def start(kind: str, folder: pathlib.Path) -> Session:
     """Return a new session of one of `KINDS`."""
+    if kind == FAILURES:
+        return FailureSession(folder)
     if kind == SUBJECTS:
         return SubjectSession(folder)
     return LayoutSession(folder) if kind == LAYOUTS else InputSession(folder, Kind(kind))

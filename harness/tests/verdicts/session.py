@@ -26,6 +26,9 @@ STATES = {
     "fixed": State.FIXED,
     "regressed": State.REGRESSED,
 }
+VERDICTS = ("run", "gate", "verify")
+NEWS_ONLY = "new,regressed"
+"""The value of `--fail-on` with which the user tolerates known crashes."""
 
 
 class Step(NamedTuple):
@@ -59,6 +62,13 @@ class Session(abc.ABC):
     def commands(self) -> Iterator[Step]:
         """Yield the possible commands, with more weight on those that have something to find."""
 
+    @abc.abstractmethod
+    def uncleared(self, command: str) -> list[object]:
+        """Return the bugs that a command has seen, and that this one of `VERDICTS` can reach.
+
+        Those that are fixed or accepted are left out, and for the gate those of the base.
+        """
+
     def take(self, text: str) -> None:
         """Take the edit or command with this description."""
         steps = {step.text: step for step in (*self.edits(), *self.commands())}
@@ -91,7 +101,12 @@ class Session(abc.ABC):
         self.counts[self.history[-1].split()[0]] += 1
         self.counts["with a choice of exit codes"] += len(codes) > 1
         self._output = done.stderr + done.stdout
-        if done.code not in codes:
+        # The invariant of every kind of session: a failure that was seen stays red.
+        command, *options = self.history[-1].split()
+        is_lenient = NEWS_ONLY in options
+        if done.code == 0 and command in VERDICTS and not is_lenient and self.uncleared(command):
+            self._report(f"it is green despite {self.uncleared(command)}")
+        elif done.code not in codes:
             self._report(f"the exit code is {done.code}, not one of {sorted(codes)}")
 
     def _check_states(self, predicted: Mapping[str, set[State]]) -> None:

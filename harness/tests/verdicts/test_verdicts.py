@@ -7,6 +7,7 @@ import pathlib
 
 import pytest
 
+from fuzzfarm.harness.tests.verdicts.failures.session import FailureSession
 from fuzzfarm.harness.tests.verdicts.inputs.project import Kind
 from fuzzfarm.harness.tests.verdicts.inputs.session import InputSession
 from fuzzfarm.harness.tests.verdicts.layouts.session import LayoutSession
@@ -106,6 +107,25 @@ CHANGING_SUBJECTS = {
         "verify",
     ),
 }
+STAYING_RED = {
+    bug: (
+        f"add the {bug} bug",
+        "run --seed 1",
+        "run --seed 2",
+        "gate",
+        "verify",
+        "commit",
+        "make the harness skipping",
+        "verify",
+        "run --seed 1",
+        "make the harness strict",
+        "run --seed 2",
+        f"fix the {bug} bug",
+        "verify",
+        "run --seed 1",
+    )
+    for bug in ("error", "hang", "rare")
+}
 
 
 def follow(session: Session, steps: tuple[str, ...]) -> None:
@@ -134,6 +154,12 @@ def test_verdicts_follow_the_failing_inputs(kind: Kind, tmp_path: pathlib.Path) 
 @pytest.mark.parametrize("history", CHANGING_SUBJECTS)
 def test_a_subject_cannot_weaken_its_contract(history: str, tmp_path: pathlib.Path) -> None:
     follow(SubjectSession(tmp_path), CHANGING_SUBJECTS[history])
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("bug", STAYING_RED)
+def test_a_failure_stays_red_until_its_fix(bug: str, tmp_path: pathlib.Path) -> None:
+    follow(FailureSession(tmp_path), STAYING_RED[bug])
 
 
 @pytest.mark.nightly

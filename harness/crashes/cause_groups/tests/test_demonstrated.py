@@ -4,13 +4,11 @@ import dataclasses
 
 import pytest
 
-from fuzzfarm.harness.crashes.cause_groups import causes
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.cause_groups.severity import Harm, harm_of, severity_of
 from fuzzfarm.harness.crashes.cause_groups.tests.test_grouping import crash, traced, violation
 from fuzzfarm.harness.crashes.crash import merge
 from fuzzfarm.harness.crashes.examples import as_successor
-from fuzzfarm.harness.crashes.rulings import AcceptedCause
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception, from_record, to_record
 from fuzzfarm.harness.support.home import open_home
@@ -118,24 +116,6 @@ def test_stored_crashes_without_fields_are_still_grouped_by_wording(home):
 
     assert partition(home, old) == [[0, 1]]
     assert partition(home, new) == [[0], [1]]
-
-
-def test_a_decision_from_before_the_fields_still_covers_later_crashes():
-    values = {"expected": 1, "actual": ValueError("out of space")}
-    old = violation("agree: SET: wrong answer", **values)
-    digests = tuple(causes.evidence_of(old))
-    cause = AcceptedCause(old.id, old.id, "wrong result", False, ("agree",), digests)
-
-    assert causes.match(wrong("agree: GET: wrong answer", values=values), [cause])
-
-
-def test_only_specific_needs_identify_the_cause_of_a_later_crash():
-    lenient = wrong("tolerates", "a letter", severity=Severity.LENIENCY)
-
-    assert causes.evidence_of(wrong("one", "a map")) == causes.evidence_of(wrong("two", "a map"))
-    assert causes.evidence_of(wrong("one", "a map"))
-    assert not causes.evidence_of(wrong("one"))
-    assert not causes.evidence_of(lenient)
 
 
 def test_all_leniency_of_a_subject_is_one_group_without_any_bug(home):

@@ -81,12 +81,12 @@ class Model:
 
     def verify(self) -> set[int]:
         """Predict `triage verify --all`."""
-        states = [self.states_after_verify(crash) for crash in self.stored.values()]
-        codes = set()
-        if any(State.REGRESSED in possible for possible in states):
-            codes.add(1)
-        if {State.REGRESSED} not in states:
-            codes.add(0)
+        codes = {0}
+        if self.version.failing:
+            unaccepted = [one for name, one in self.stored.items() if name not in self.accepted]
+            is_sure = any(self.occurs(one) and one.state is not State.FIXED for one in unaccepted)
+            # A fixed crash is owed no search, and a rewrite may have changed the ID.
+            codes = {1} if is_sure and not (self.accepted or self.marked) else {0, 1}
         if self.version.failing and not all(map(self.occurs, self.stored.values())):
             codes.add(3)  # another crash ID need not count as a replay of this one
         return codes

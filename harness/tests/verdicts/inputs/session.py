@@ -16,7 +16,7 @@ from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.verdicts.inputs import project
 from fuzzfarm.harness.tests.verdicts.inputs.model import Crash, Model
 from fuzzfarm.harness.tests.verdicts.inputs.project import INPUTS, Input, Kind, Version
-from fuzzfarm.harness.tests.verdicts.session import STATES, Session, State, Step
+from fuzzfarm.harness.tests.verdicts.session import NEWS_ONLY, STATES, Session, State, Step
 
 BUDGET = ("--executions", "150", "--jobs", "1")
 
@@ -59,8 +59,8 @@ class InputSession(Session):
     def commands(self) -> Iterator[Step]:
         model = self.model
         is_unseen = model.version.failing and not model.open and not model.marked
-        yield Step("run", 20 if is_unseen else 3, partial(self._run, "new,regressed"))
-        yield Step("run --fail-on known", 3, partial(self._run, "new,regressed,known"))
+        yield Step("run", 20 if is_unseen else 3, partial(self._run, "known"))
+        yield Step(f"run --fail-on {NEWS_ONLY}", 3, partial(self._run, NEWS_ONLY))
         yield Step("gate", 10 if self._changed_files() else 1, self._gate)
         if model.stored:
             weight = 10 if any(map(model.is_partly_fixed, model.open.values())) else 3
@@ -74,6 +74,12 @@ class InputSession(Session):
                 yield Step(f"accept {name}", 1, partial(self._accept, name))
             if self._has_test and name not in model.marked and model.occurs(crash):
                 yield Step(f"mark {name}", 5, partial(self._mark, name))
+
+    def uncleared(self, command: str) -> list[object]:
+        model = self.model
+        if model.accepted or model.marked or (command == "gate" and not model.regressions):
+            return []
+        return [name for name, crash in model.open.items() if model.occurs(crash)]
 
     def _edit(self, text: str, weight: int, failing: Iterable[Input]) -> Step:
         version = replace(self.model.version, failing=frozenset(failing))
@@ -98,8 +104,9 @@ class InputSession(Session):
     def _run(self, fail_on: str) -> None:
         model = self.model
         selection = "tests/" if self._has_test else "lab:price"
+        options = ("--fail-on", fail_on) if fail_on == NEWS_ONLY else ()
         was_open = set(model.open)
-        done = self.farm.fuzz("run", selection, "--seed", "1", "--fail-on", fail_on, *BUDGET)
+        done = self.farm.fuzz("run", selection, "--seed", "1", *options, *BUDGET)
         self._check(done, model.run(fails_on_known="known" in fail_on), model.states_after_run)
         if done.code == 1:
             model.reported |= self._regressed_among(model.stored.keys() - model.accepted.keys())

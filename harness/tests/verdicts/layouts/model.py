@@ -57,7 +57,7 @@ class Model:
             return Replay.PASSES
         return Replay.FAILS if self._is_in_place(crash) else Replay.FAILS_ELSEWHERE
 
-    def run(self) -> set[int]:
+    def run(self, *, fails_on_known: bool) -> set[int]:
         """Predict `fuzz run` for the package, with possible bugs counted as failures."""
         if not self.project.is_importable:
             return {2, 3}  # either the name or the code may be at fault
@@ -66,13 +66,20 @@ class Model:
         known = [
             crash
             for name, crash in self.stored.items()
-            if crash.state is State.OPEN or name in quiet
+            if (crash.state is State.OPEN or name in quiet) and not fails_on_known
         ]
         known += self.accepted.values()
         fails = [self._is_unknown(bug, known) for bug in self.project.bugs]
         if {self.stored[name].bug for name in quiet} & {crash.bug for crash in self.kept.values()}:
             fails.append({True, False})  # its input may be kept under an earlier ID
-        return _exit_codes(fails, self._has_stranded_input())
+        is_owed = fails_on_known and any(
+            crash.state is not State.FIXED and self.replay(crash) is not Replay.PASSES
+            for name, crash in self.stored.items()
+            if name not in self.accepted
+        )
+        codes = _exit_codes(fails, self._has_stranded_input())
+        # An open crash may be accepted under another ID, or may have no replay that clears it.
+        return codes | {3} if is_owed and codes != {1} else codes
 
     def gate(self, changed_files: str) -> set[int]:
         """Predict `fuzz gate`, given Git's list of the changed files."""
@@ -120,13 +127,14 @@ class Model:
         """Predict `triage verify --all`."""
         crashes = self.stored.values()
         outcomes = set(map(self.replay, crashes))
-        if Replay.IMPOSSIBLE in outcomes:
-            return {3}
         fails = [
-            {state is State.REGRESSED for state in self.states_after_replay(crash)}
+            self._is_unknown(crash.bug, self.accepted.values())
             for crash in crashes
+            if self.replay(crash) in (Replay.FAILS, Replay.FAILS_ELSEWHERE)
         ]
         codes = _exit_codes(fails, is_incomplete=False)
+        if Replay.IMPOSSIBLE in outcomes:
+            return codes - {0} | {3}
         if Replay.FAILS_ELSEWHERE in outcomes:
             codes.add(3)  # another crash ID need not count as a replay of this one
         return codes

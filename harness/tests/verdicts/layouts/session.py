@@ -16,7 +16,7 @@ from fuzzfarm.harness.tests.verdicts.layouts import writer
 from fuzzfarm.harness.tests.verdicts.layouts.edits import possible_edits
 from fuzzfarm.harness.tests.verdicts.layouts.model import Crash, Model, Replay
 from fuzzfarm.harness.tests.verdicts.layouts.project import PACKAGE, Project
-from fuzzfarm.harness.tests.verdicts.session import STATES, Session, State, Step
+from fuzzfarm.harness.tests.verdicts.session import NEWS_ONLY, STATES, Session, State, Step
 
 BUDGET = ("--executions", "300", "--jobs", "1")
 LAYOUTS = "a package changes its layout"
@@ -52,7 +52,8 @@ class LayoutSession(Session):
         model = self.model
         is_changed = model.project != model.base
         unseen_bugs = model.project.bugs - {crash.bug for crash in model.stored.values()}
-        yield Step("run", 10 if unseen_bugs else 3, self._run)
+        yield Step("run", 10 if unseen_bugs else 3, partial(self._run, "known"))
+        yield Step(f"run --fail-on {NEWS_ONLY}", 3, partial(self._run, NEWS_ONLY))
         yield Step("gate", 12 if is_changed or model.kept else 1, self._gate)
         for fail_on in ("crashes", "differences"):
             weight = 4 if is_changed else 1
@@ -67,6 +68,14 @@ class LayoutSession(Session):
                 yield Step(f"undo the acceptance of {name}", 5, partial(self._undo, name))
             else:
                 yield Step(f"accept {name}", 3, partial(self._accept, name))
+
+    def uncleared(self, command: str) -> list[object]:
+        model = self.model
+        cleared = {crash.bug for crash in model.accepted.values()}
+        if command == "gate":
+            cleared |= {number for number, it in model.base.functions.items() if it.has_bug}
+        failing = (name for name, it in model.stored.items() if model.replay(it) is Replay.FAILS)
+        return [name for name in failing if model.stored[name].bug not in cleared]
 
     def _write(self, project: Project) -> None:
         self.model.project = project
@@ -86,11 +95,11 @@ class LayoutSession(Session):
         del self.model.kept[name]
         self._kept_by_request.discard(name)
 
-    def _run(self) -> None:
+    def _run(self, fail_on: str) -> None:
         model = self.model
-        options = ("--seed", "1", "--fail-on", "new,regressed,possible", *BUDGET)
+        options = ("--seed", "1", "--fail-on", f"{fail_on},possible", *BUDGET)
         done = self.farm.fuzz("run", PACKAGE, *options)
-        self._check(done, model.run(), model.states_after_run)
+        self._check(done, model.run(fails_on_known=fail_on != NEWS_ONLY), model.states_after_run)
         if done.code == 1:
             model.reported |= self._regressed_among(model.stored.keys() - model.accepted.keys())
         found = {crash.bug for crash in model.stored.values() if crash.state is not State.FIXED}

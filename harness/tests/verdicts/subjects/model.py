@@ -29,10 +29,6 @@ class Model:
     version: Version = dataclasses.field(default_factory=Version)
     base: Version = dataclasses.field(default_factory=Version)
     stored: dict[Bug, State] = dataclasses.field(default_factory=dict)
-    unreported: set[Bug] = dataclasses.field(default_factory=set)
-    """The bugs whose return only `triage verify` has seen."""
-    seen_by_verify: set[Bug] = dataclasses.field(default_factory=set)
-    """The bugs that `triage verify` has stored since the last run."""
     last_tested: Version | None = None
     """The version in the last run whose sample was answered."""
     owes_replies: bool = False
@@ -61,30 +57,16 @@ class Model:
     def _must_read_replies(self) -> bool:
         return self.owes_replies or self.version.replies is not Replies.ALL_REJECTED
 
-    @property
-    def news(self) -> set[Bug]:
-        """The bugs that no run has reported since they appeared or returned."""
-        known = {bug for bug, state in self.stored.items() if state is not State.FIXED}
-        return self.bugs - (known - self.unreported)
-
     def run(self) -> set[int]:
         """Predict `fuzz run`."""
-        if self.news:
+        if self.bugs:
             return {1}
-        # A crash that verification has stored is known, but its inputs may have passed before.
-        codes = {1} if self.bugs & self.seen_by_verify else set()
         if self.is_broken:
-            return codes | {3} if self.bugs else {2}
-        before = self.last_tested
-        if before and self.version.rejects_more_replies_than(before):
-            # Inputs need not be compared across a change of the features.
-            return {1} if before.features == self.version.features else {0, 1}
-        return codes | {0}
+            return {2, 3} if self.stored else {2}
+        return {3} if self._hidden else {0}
 
     def learn_from_run(self) -> None:
         """Add what a run has seen to the contract."""
-        self.unreported -= self.bugs
-        self.seen_by_verify.clear()
         if not self.is_broken:
             self.last_tested = self.version
             self.owes_replies = self._must_read_replies
@@ -120,11 +102,16 @@ class Model:
 
     def verify(self) -> set[int]:
         """Predict `triage verify --all`."""
+        codes = {1} if self.bugs & self.stored.keys() else set()
         if any(map(self._is_hidden, self.stored)):
-            return {3}
-        if any(self.stored.get(bug, State.OPEN) is not State.OPEN for bug in self.bugs):
-            return {1}
-        return {0}
+            return codes | {1, 3}
+        return codes or ({0, 1} if self.bugs else {0})  # its search may meet another bug
+
+    @property
+    def _hidden(self) -> list[Bug]:
+        """The open crashes that no replay can clear."""
+        unfixed = (bug for bug, state in self.stored.items() if state is not State.FIXED)
+        return [bug for bug in unfixed if self._is_hidden(bug)]
 
     def states_after_replay(self, bug: Bug) -> set[State]:
         """Predict the state of a stored crash after a run or `triage verify`."""

@@ -55,13 +55,20 @@ class SubjectSession(Session):
 
     def commands(self) -> Iterator[Step]:
         model = self.model
-        weight = 10 if model.news or not model.last_tested else 3
+        weight = 10 if model.bugs - model.stored.keys() or not model.last_tested else 3
         for seed in ("1", "2"):  # the machine never takes one step twice in a row
             yield Step(f"run --seed {seed}", weight, partial(self._run, seed))
         if model.version != model.base:
             yield Step("gate", 7, self._gate)
         if model.stored:
             yield Step("verify", 6, self._verify)
+
+    def uncleared(self, command: str) -> list[object]:
+        model = self.model
+        if command == "gate":  # the other bugs depend on the contract, which the base decides
+            is_new = model.base.sample is Sample.ANSWERED
+            return [*model.bugs & model.stored.keys() & {Bug.RAISES}] if is_new else []
+        return [*model.bugs & model.stored.keys()]
 
     def _write(self, version: Version) -> None:
         self.model.version = version
@@ -90,8 +97,6 @@ class SubjectSession(Session):
 
     def _verify(self) -> None:
         model = self.model
-        model.seen_by_verify |= model.bugs - model.stored.keys()
-        model.unreported |= model.news & model.stored.keys()
         done = self.farm.triage("verify", "--all", "--times", "2", "--executions", "50")
         self._check(done, model.verify(), model.states_after_replay)
 
