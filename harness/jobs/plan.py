@@ -52,6 +52,7 @@ class Job:
     focus: str = ""
     loaded_files: str = ""
     comparison: str = ""
+    keeps_input: bool = False
     """See `Spec`."""
     learned: Contract = dataclasses.field(default_factory=Contract)
     """The part of the subject's contract that comes from earlier runs, or from a change's base."""
@@ -117,6 +118,11 @@ class Job:
         """The name of the user's server in crash IDs and its former names, if the job has one."""
         item = self.selected
         return server_subjects.identity(item.found.name, item.subject_name, item.subject)
+
+    @property
+    def has_server(self) -> bool:
+        """Whether the subject is a server or a cluster of the user's."""
+        return bool(self.server_names or (self.selected.command and not self.selected.program))
 
     @property
     def subject_version(self) -> str | None:
@@ -249,6 +255,7 @@ class Job:
             focus=self.focus,
             loaded_files=self.loaded_files,
             comparison=self.comparison,
+            keeps_input=self.keeps_input,
             waits_for_server=forking.waits_for_server,
             memory_limit=memory_limit,
             counters=extensions.counters_in(self.extensions) if variables else {},

@@ -26,6 +26,7 @@ from fuzzfarm.harness.runs.shared_budget import SharedBudget
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers import scheduler
 from fuzzfarm.harness.workers.scheduler import SLICE_S
+from fuzzfarm.targets.toolkit import front_ends
 
 LIGHT = 8
 """The factor by which a job must weigh less than another to get shorter time slices."""
@@ -194,6 +195,8 @@ class Slots:
             due: Sequence[int] = [index for index in idle if index in owing] or idle
             if self._short_run is not None:
                 due = self._short_run.preferred(due)
+            if not self._options.mode.shares_slots:
+                due = shortest({index: self.jobs[index].job for index in due})
             index_next = self.turns.next(due)
             if index_next is None:
                 return
@@ -290,6 +293,22 @@ class Slots:
         for running in self.jobs:
             running.discard()
         self._fork_servers.close()
+
+
+def shortest(jobs: Mapping[int, Job]) -> list[int]:
+    """Return the indexes of the jobs that end soonest, whose verdicts no long job should delay."""
+    least = min(map(_length, jobs.values()), default=0)
+    return [index for index, job in jobs.items() if _length(job) == least]
+
+
+def _length(job: Job) -> int:
+    """Rank a quick suite, a search in process, a search of a server, and a long suite."""
+    able = job.engine.capabilities
+    if able.is_finite and not job.selected.check.needs_full_name:
+        return 0
+    if able.is_finite or able.repeats_trials:
+        return 3
+    return 2 if job.has_server or front_ends.is_of_package(job.name) else 1
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -36,8 +36,7 @@ LONGEST_S: Final = deadlines.scaled(60.0)
 def has_baseline(job: Job) -> bool:
     """Return whether a job runs the user's own code, and its inputs alone decide the outcome."""
     able = job.usual_engine.capabilities
-    is_server = job.server_names or (job.selected.command and not job.selected.program)
-    if able.repeats_trials or able.is_finite or is_server:
+    if able.repeats_trials or able.is_finite or job.has_server:
         return False
     if front_ends.is_of_package(job.name):  # an exception there is often no failure
         return False

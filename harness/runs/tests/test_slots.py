@@ -7,14 +7,30 @@ import re
 
 import pytest
 
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.runs.slots import shortest
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets.discovery.registry import discover
 
 SLOW = f"""
     import threading
     threading.Event().wait(3.0)
 {CLEAN}"""
 MANY = 12
+
+
+def test_jobs_that_run_to_their_end_start_with_the_shortest(tmp_path: pathlib.Path) -> None:
+    server = "@tcp://127.0.0.1:1"
+    names = [
+        f"kv:stress{server}",
+        f"kv:agree{server}",
+        "resp:parse@reference",
+        f"kv:bursts{server}",
+    ]
+    jobs = [make_jobs([name], discover(), Home(tmp_path), (), 1)[0][0] for name in names]
+    assert [shortest(dict(enumerate(jobs[:end]))) for end in range(5)] == [[], [0], [1], [2], [3]]
 
 
 @pytest.mark.nightly

@@ -63,6 +63,8 @@ class Spec:
     """The file in which a worker lists what its servers and programs have loaded, or empty."""
     comparison: str = ""
     """The folder of a `fuzz diff`, or empty; see `comparisons`."""
+    keeps_input: bool = False
+    """Whether a failure is explained with its very input, because the base has passed that one."""
     farm: tuple[str, ...] = ()
     """The farm's own interpreter, followed by the folders from which it imports the farm and the
     target.
