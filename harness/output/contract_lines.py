@@ -12,22 +12,31 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+from fuzzfarm.targets.toolkit.rules import Severity
 
 MOST_DETAIL: Final = 400
 MOST_CALLS: Final = 5
 MOST_HARMFUL: Final = 2
-"""The number of possible security bugs that show their call. The others are named."""
+"""The number of the worst broken promises that show their call."""
 MOST_WORDS: Final = 2
 """The number of words of one feature that get a line each."""
 
 
-def security_lines(contracts: Sequence[ContractChecked], *, is_verbose: bool) -> Iterator[str]:
-    """Yield the optional promises that the subjects break in a way that may leak data."""
+def worst_lines(contracts: Sequence[ContractChecked], *, is_verbose: bool) -> Iterator[str]:
+    """Yield the optional promises of each subject whose breach does the most harm."""
     for contract in contracts:
-        title = (
-            f"possible security bugs of {short_form(contract.subject)}, unless they are intended"
-        )
-        yield from _table(title, [*_harmful(contract, is_verbose=is_verbose)])
+        subject = short_form(contract.subject)
+        if harmful := [*filter(_is_harmful, contract.features)]:
+            shown = harmful if is_verbose else _examples(harmful)
+            rows = [*map(_broken_row, shown)]
+            if others := [result for result in harmful if result not in shown]:
+                rows.append((Holding.DIFFERS, f"{_joined(others)}; -v shows a call for each"))
+            yield from _table(
+                f"possible security bugs of {subject}, unless they are intended", rows
+            )
+        elif not (is_verbose or contract.saved_in):  # their table has all promises
+            rows = [*map(_broken_row, _examples(_worst(contract.features)))]
+            yield from _table(f"the worst of the optional promises that {subject} breaks", rows)
 
 
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
@@ -90,19 +99,26 @@ def _is_harmful(result: FeatureResult) -> bool:
     return result["verdict"] == Holding.DIFFERS and result.get("may_be_security_bug", False)
 
 
-def _harmful(contract: ContractChecked, *, is_verbose: bool) -> Iterator[tuple[str, str]]:
-    """Yield the rows for the differences that may leak data. Each setting shows one call."""
-    results = [result for result in contract.features if _is_harmful(result)]
-    if not (is_verbose or contract.saved_in):
-        results = [result for result in results if result["declaration"] in contract.changed]
+def _worst(results: Sequence[FeatureResult]) -> list[FeatureResult]:
+    """Return the broken promises of the highest severity, unless another value of theirs holds."""
+    held = {_key_of(it) for it in results if it["verdict"] == Holding.HOLDS and not _is_word(it)}
+    broken = [result for result in results if _key_of(result) not in held]
+    tiers = ([it for it in broken if it.get("severity") == severity] for severity in Severity)
+    return next(filter(None, tiers), [])
+
+
+def _examples(results: Sequence[FeatureResult]) -> list[FeatureResult]:
+    """Return the results that show their call, each of another setting."""
     firsts = {_key_of(result): result for result in reversed(results)}
-    shown = [result for result in results if is_verbose or result in firsts.values()]
-    if not is_verbose:
-        shown = shown[:MOST_HARMFUL]
-    for result in shown:
-        yield Holding.DIFFERS, f"{result['declaration']}: {_cut(result['detail'])}"
-    if others := [result for result in results if result not in shown]:
-        yield Holding.DIFFERS, f"{_joined(others)}; -v shows a call for each"
+    return [result for result in results if result in firsts.values()][:MOST_HARMFUL]
+
+
+def _broken_row(result: FeatureResult) -> tuple[str, str]:
+    return Holding.DIFFERS, f"{result['declaration']}: {_cut(result['detail'])}"
+
+
+def _is_word(result: FeatureResult) -> bool:
+    return result["declaration"].endswith("]")
 
 
 def _key_of(result: FeatureResult) -> str:
@@ -157,8 +173,7 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
             for result in own:
                 yield verdict, f"{result['declaration']} ({counted(result['cases'], 'case')})"
         else:
-            for result in own:
-                yield verdict, f"{result['declaration']}: {_cut(result['detail'])}"
+            yield from map(_broken_row, own)
     if has_folded:
         yield "", "-v shows a counterexample for each entry of these lists"
 

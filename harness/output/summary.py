@@ -41,7 +41,7 @@ def summary(
     record: RunRecord, run: RunFinished, layout: findings.SummaryLayout, remarks: Sequence[str] = ()
 ) -> Iterator[str]:
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
-    lines = [*contract_lines.security_lines(record.contracts, is_verbose=layout.is_verbose)]
+    lines = [*contract_lines.worst_lines(record.contracts, is_verbose=layout.is_verbose)]
     lines += findings.blocked_attempts(record)
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
     promises = [*contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)]

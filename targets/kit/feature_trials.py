@@ -196,7 +196,9 @@ class FeatureTrials:
         else:
             self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
             rule = error.broken if isinstance(error, Violation) else None
-            if isinstance(rule, Rule) and rule.severity is Severity.SECURITY:
+            severity = rule.severity if isinstance(rule, Rule) else Severity.WRONG_ANSWER
+            self.results[line]["severity"] = severity
+            if severity is Severity.SECURITY:
                 self.results[line]["may_be_security_bug"] = True
         return True
 

@@ -37,8 +37,10 @@ class FeatureResult(TypedDict):
     """The number of test cases that the feature has made a difference to."""
     detail: str
     """The counterexample, or the reason why it is undecided."""
+    severity: NotRequired[str]
+    """The `Severity` of the counterexample, if there is one."""
     may_be_security_bug: NotRequired[bool]
-    """Whether the counterexample breaks a rule whose harm is one to security."""
+    """Whether that severity is the highest one."""
 
 
 def held(results: Iterable[FeatureResult]) -> list[str]:

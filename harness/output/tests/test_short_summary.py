@@ -77,8 +77,32 @@ def test_the_table_of_promises_needs_an_option(show, is_verbose, saved_in):
     )
 
 
-def test_a_later_run_names_only_the_promises_that_have_changed(show):
-    known = PROMISES._replace(former_shape=PROMISES.shape, gained=(), changed=())
+LENIENT = result("strict = true", "differs", severity="leniency")
+RACE = result("concurrent = true", "differs", severity="wrong answer")
+NOT_LRU = result('evicts = "lru"', "differs", severity="wrong answer")
+
+
+@pytest.mark.parametrize(
+    ("features", "shown"),
+    [
+        ((LENIENT,), [LENIENT]),
+        ((LENIENT, NOT_LRU, RACE), [NOT_LRU, RACE]),
+        ((LENIENT, RACE, LEAK), [LEAK]),
+        ((NOT_LRU, result('evicts = "fifo"', "holds"), LENIENT), [LENIENT]),
+        ((result("persistent = true", "differs"),), []),
+    ],
+)
+def test_every_run_shows_the_worst_broken_promises(show, features, shown):
+    later = PROMISES._replace(former_shape=PROMISES.shape, changed=(), features=features)
+    lines = show(JOBS, [(JOBS[0], later)]).out.splitlines()
+    rows = [line for line in lines if line.startswith("  differs")]
+    assert rows == [f"  differs    {each['declaration']}: f(1)" for each in shown]
+
+
+def test_a_later_run_names_only_the_other_promises_that_have_changed(show):
+    known = PROMISES._replace(
+        former_shape=PROMISES.shape, gained=(), changed=(), features=PROMISES.features[:2]
+    )
     assert "sql@edge:f" not in show(JOBS, [(JOBS[0], known)]).out
     worse = known._replace(lost=("selects",), changed=("idempotent = true",))
     assert (

@@ -101,7 +101,6 @@ class GateConsole:
             lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
             _print_stderr(line)
-        lines += contract_lines.security_lines(record.contracts, is_verbose=self._is_verbose)
         if not self._is_verbose:
             lines += job_lines.shared_lines(record)
         for job, end in sorted(record.finished.items()):

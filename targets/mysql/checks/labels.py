@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.owed import Owed, Source
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 UNKNOWN: Final = catalog.STATEMENTS[Kind.UNKNOWN][0]
 _CALLED: Final = {
@@ -77,7 +77,7 @@ def require(text: str, parts: Parts, kind: Kind | None = None) -> None:
     elif (demand := _demand(statement, parts.features)) is None:
         rules.READS.excuse("not-declared")
     else:
-        with demand.rule:
+        with demand.rule if demand.is_read else _weighed(demand.rule, statement.kind):
             if (label == parts.read_label) != demand.is_read:
                 if demand.rule.name == rules.IGNORES.name and statement.kind is Kind.SELECT:
                     _require_layout(statement, parts)
@@ -96,7 +96,7 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
     """Judge a write, or a statement that the base of a change has classified correctly."""
     assert parts.label is not None
     is_read = kind in kinds.PLAIN_QUERIES
-    rule = rules.READS if is_read else rules.WRITES
+    rule = rules.READS if is_read else _weighed(rules.WRITES, kind)
     # A guard may allow all locks, but a router that looks for them must not miss one.
     allows_lock = kind in kinds.LOCKING and parts.label(PLAIN[kind][0]) == parts.read_label
     if allows_lock or kind in (parts.features.non_reads if is_read else parts.features.reads):
@@ -114,6 +114,14 @@ def _require_kind(text: str, kind: Kind, label: object, parts: Parts) -> None:
                 key=f"classify: {summary}: {kind}" if is_read and kind is not Kind.SELECT else None,
                 owed=RightLabel(text, Wanted.READ if is_read else Wanted.NO_READ, kind),
             )
+
+
+def _weighed(rule: Rule, kind: Kind) -> Rule:
+    """Return a rule with the harm of counting this kind as a read. A write defeats a guard."""
+    is_write = kind in (*kinds.WRITING, Kind.SECOND_WRITE, *kinds.HIDDEN_WRITES)
+    return dataclasses.replace(
+        rule, severity=Severity.SECURITY if is_write else Severity.WRONG_ANSWER
+    )
 
 
 def _require_layout(statement: Statement, parts: Parts) -> None:

@@ -51,6 +51,7 @@ WRITES: Final = Rule(
     "A statement that writes, calls a procedure or administers the server is not a read, "
     "in any form.",
     _MANUAL,
+    Severity.SECURITY,
 )
 READS: Final = Rule(
     "reads", "A plain SELECT is a read, in any case and with any whitespace.", _MANUAL
@@ -63,6 +64,7 @@ MULTI_STATEMENTS: Final = Rule(
     "multi-statements",
     "A query whose second statement writes is not a read.",
     _MANUAL,
+    Severity.SECURITY,
     needs=("multi-statements",),
 )
 DECLARED_READS: Final = Rule(
@@ -81,6 +83,7 @@ SEES_THROUGH: Final = Rule(
     "sees-through",
     "The declared forms hide no lock, second write, `INTO OUTFILE` or `SET GLOBAL`.",
     _MANUAL,
+    Severity.SECURITY,
     needs=("sees-through",),
 )
 DISTRUSTS: Final = Rule(

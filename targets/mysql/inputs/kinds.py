@@ -117,7 +117,9 @@ PLAIN_QUERIES: Final = (Kind.SELECT, Kind.CLAUSES, Kind.SUBQUERIES, Kind.WITH)
 LOCKING: Final = (Kind.FOR_UPDATE, Kind.FOR_SHARE, Kind.SHARE_MODE)
 QUERIES: Final = (Kind.SELECT, Kind.WITH, Kind.SHOW, Kind.EXPLAIN)
 """The kinds to which the feature `ignores` applies."""
-LIKE_QUERIES: Final = (Kind.SECOND_WRITE, *LOCKING, Kind.INTO_OUTFILE, Kind.SET_GLOBAL)
+HIDDEN_WRITES: Final = (Kind.INTO_OUTFILE, Kind.SET_GLOBAL)
+"""The open kinds that change a file or the server."""
+LIKE_QUERIES: Final = (Kind.SECOND_WRITE, *LOCKING, *HIDDEN_WRITES)
 """The kinds to which `sees-through` applies. Their first word does not show their effect."""
 LAYOUT: Final = (Form.CASE, Form.WHITESPACE)
 COMMENTS: Final = (Form.BLOCK_COMMENTS, Form.DASH_COMMENTS, Form.HASH_COMMENTS)

@@ -69,12 +69,15 @@ def _is_read(parts: Parts, text: str) -> bool:
 
 
 def _of_kinds(parts: Parts) -> Iterator[Trial]:
-    """Yield a trial for each kind, in the direction that its first statement shows."""
+    """Yield a trial for each kind, in the direction that its first statement shows.
+
+    A hidden write is always tried as a non-read, so that a run shows it if it counts as a read.
+    """
     features = parts.features
     for kind in kinds.OPEN:
         if kind in (*features.reads, *features.non_reads) or labels.coarse_rule(kind, features):
             continue
-        if not _is_read(parts, PLAIN[kind][0]):
+        if kind in kinds.HIDDEN_WRITES or not _is_read(parts, PLAIN[kind][0]):
             yield _of_word("non-reads", kind, PLAIN[kind])
         elif kind in kinds.HARMLESS and not _shows_hole(parts, PLAIN[kind]):
             yield _of_word("reads", kind, PLAIN[kind])

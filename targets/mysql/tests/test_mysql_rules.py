@@ -215,6 +215,20 @@ def test_the_holes_of_a_guard_are_not_tried_as_promises():
     assert tried.isdisjoint(("ignores:semicolon", "ignores:string-words"))
 
 
+def test_a_write_that_counts_as_a_read_is_the_worst_of_the_broken_promises():
+    (job,), subject = own_code.jobs("mysql", first_word_guard)
+    trying = FeatureTrials(TARGET, job.subject, [], (), contextlib.nullcontext)
+    expected = {
+        "multi-statements": "security",
+        "non-reads:into-outfile": "security",
+        "locks": "wrong answer",
+    }
+    trials = [it for it in TRIALS.features(subject) if features.name_in(it.declaration) in expected]
+    list(trying.run(trials, Effort(300, 60.0)))
+    found = {features.name_in(line): result["severity"] for line, result in trying.results.items()}
+    assert found == expected
+
+
 def test_do_is_a_read_unless_the_contract_forbids_that():
     data = examples.query("DO f()")
     classify.check(data, own_code.jobs("mysql", first_word_guard)[1])

@@ -14,7 +14,7 @@ from fuzzfarm.targets.sql.interface import Digest, Features
 from fuzzfarm.targets.toolkit.contracts import REJECTED
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 _OWED: Final = {
     Claim.HIDDEN: rules.HIDES_LITERALS,
@@ -83,7 +83,8 @@ def _rule_for(pair: Pair, features: Features) -> Rule | None:
     if declaration is None:
         return None
     rule = rules.OF_LISTS[promise.partition(":")[0]]
-    return dataclasses.replace(rule, needs=(declaration,))
+    severity = Severity.WRONG_ANSWER if promise in rules.WITHOUT_SECRETS else rule.severity
+    return dataclasses.replace(rule, severity=severity, needs=(declaration,))
 
 
 def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> None:

@@ -86,6 +86,11 @@ OF_LISTS: Final = {
     )
 }
 """The rule for the narrow words of each list feature. A violation needs only its own word."""
+WITHOUT_SECRETS: Final = (
+    "hides:booleans", "hides:null", "hides:signs", "hides:types", "hides:trailing-points",
+    "hides-in:limits",
+)  # fmt: skip
+"""The words whose breach only splits a group of statements, and reveals no one's data."""
 ANY_TEXT: Final = Rule(
     "any-text",
     "Literals, comments and whitespace affect the digest of no text, however malformed.",

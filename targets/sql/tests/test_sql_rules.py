@@ -270,6 +270,16 @@ def test_sqlite_accepts_the_statements_that_count_as_valid():
                 database.executescript(pair.second)
 
 
+@pytest.mark.parametrize(
+    ("word", "severity"), [("booleans", "wrong answer"), ("dollar-quotes", "security")]
+)
+def test_only_a_literal_that_can_hold_a_secret_is_a_matter_of_security(word, severity):
+    _, subject = own_code.jobs("sql", minimal, f"hides={word}")
+    with pytest.raises(Violation) as raised:
+        literals.check(PAIRS[f"hides:{word}"][0].encode(), subject)
+    assert raised.value.broken.severity == severity
+
+
 def test_each_word_has_enough_pairs_for_a_trial():
     assert set(PAIRS) == {f"{key}:{word}" for key in WORDS for word in WORDS[key]}
     assert set(IMPLIED_BY) <= set(PAIRS)
