@@ -22,11 +22,15 @@ def with_witnesses(crash: Crash, more: Iterable[Witness]) -> Crash:
     return dataclasses.replace(crash, witnesses=witnesses.kept((*crash.witnesses, *usable)))
 
 
-def with_example(crash: Crash, example: Example) -> Crash:
-    """Return the crash with an example that fails, in place of one that no longer shows it."""
-    if example.data == crash.data:
+def with_example(crash: Crash, example: Example, *, renews: bool = False) -> Crash:
+    """Return the crash with an example that fails, in place of one that no longer shows it.
+
+    With `renews`, an example with the same input replaces the stored failure too.
+    """
+    if example.data != crash.data:
+        crash = with_witnesses(crash, [crash.example.witness])
+    elif not renews:
         return crash
-    crash = with_witnesses(crash, [crash.example.witness])
     # The clock of the machine that chose the last example may be ahead of ours.
     replaced_s = max(time.time(), crash.example.replaced_s + 0.001)
     return dataclasses.replace(

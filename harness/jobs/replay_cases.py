@@ -145,7 +145,8 @@ def job_of(case: ReplayCase, registry: Registry, home: Home) -> Job:
             f"a sanitizer found this crash, but {job.package} is not built with one here: run "
             "fuzz instrument with its source folder or its name"
         )
-    return job
+    # Two bugs share the ID of a widened crash, and a smaller input may show the other one.
+    return dataclasses.replace(job, keeps_input=bool(case.crash and case.crash.widening))
 
 
 def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Occurrence:

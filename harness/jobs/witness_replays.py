@@ -100,6 +100,17 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
     return sorted((data for data in dict.fromkeys(inputs) if data not in examples), key=doubts.size)
 
 
+def unreduced(home: Home, failed: FailedInput) -> FailedInput:
+    """Return a failure whose calls are those of its input, and not those of a smaller one."""
+    if failed.failure.demonstration is None or failed.job.keeps_input:
+        return failed
+    job = dataclasses.replace(failed.job, keeps_input=True)
+    with replay_cases.replaying(home, job, deterministic=True) as replayer:
+        return FailedInput(
+            job, failed.data, replayer.attempt(failed.data).failure or failed.failure
+        )
+
+
 def make_example(home: Home, crash: str, failed: FailedInput) -> Crash:
     """Store an input as the example of a crash whatever its size, and return the crash."""
     latest = failed.as_crash(home)
@@ -112,7 +123,7 @@ def make_example(home: Home, crash: str, failed: FailedInput) -> Crash:
         crash = crashes.load(home, crash).id
 
     def replaced(known: Crash) -> Crash:
-        known = with_example(known, latest.example)
+        known = with_example(known, latest.example, renews=failed.job.keeps_input)
         if known.id != latest.id:  # its fingerprint has to match its older ID
             return known
         return dataclasses.replace(

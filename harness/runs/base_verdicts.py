@@ -45,7 +45,11 @@ def compared(
     for name in comparison.new:
         yield from _as_new(findings, name)
     # An old crash must not stand for a regression that has been reported.
-    wider = {name: it for name, it in findings.regressions.items() if name in comparison.old}
+    wider = {
+        name: failed
+        for name, failed in findings.regressions.items()
+        if name in comparison.old or failed.job.keeps_input
+    }
     wider |= comparison.widened
     for failed in wider.values():
         yield from _widened(findings, failed)
@@ -73,6 +77,7 @@ def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
 def _widened(findings: Findings, failed: FailedInput) -> Iterator[tuple[Job, Event]]:
     """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
     job = failed.job
+    failed = witness_replays.unreduced(findings.home, failed)
     crash = failed.as_crash(findings.home)
     text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
     decided = rulings.read(rulings.place(job.selected.found))

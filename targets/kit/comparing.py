@@ -41,6 +41,8 @@ class Comparison:
     """Returns a changed input that may use the words of the changed code, or None."""
     of_stored: Callable[[Any, bytes], bytes | None] = lambda _subject, _data: None
     """Returns the input for a seed or an entry of the corpus, or None if it has no use."""
+    of_valid: Callable[[Any, bytes], bytes | None] = lambda _subject, data: data
+    """Returns the input for one of the valid inputs of the target's `Trials`, or None."""
     send: Callable[[Any, bytes], Sequence[Step] | None]
     """Passes an input to the code, and judges nothing.
 
@@ -54,6 +56,8 @@ class Comparison:
     """
     smaller_claims: Callable[[Claim], Iterable[Claim]] = lambda _claim: ()
     """Yields simpler claims about the same value or call, the boldest ones first."""
+    equivalent_claims: Callable[[Claim], Iterable[Claim]] = lambda _claim: ()
+    """Yields claims that differ only by chance, such as in a seed. They expose a lucky base."""
     smaller: Callable[[bytes], Iterable[bytes]] = lambda _data: ()
     """Yields simpler inputs that are as well formed, the boldest ones first."""
     is_well_formed: Callable[[bytes], bool] = lambda _data: True

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import contextvars
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any, Final, Generic, TypeVar
@@ -12,6 +14,22 @@ BUDGET: Final = 200
 T = TypeVar("T", bound=Hashable)
 Item = TypeVar("Item", bound=Hashable)
 Text = TypeVar("Text", str, bytes, list[Any])
+_is_allowed: Final = contextvars.ContextVar("is_allowed", default=True)
+
+
+@contextlib.contextmanager
+def suspended() -> Iterator[None]:
+    """Let every reduction keep its case. A smaller one might show an old bug instead of a new one.
+
+    >>> with suspended():
+    ...     smallest("a secret", shorter, lambda text: "cr" in text)
+    'a secret'
+    """
+    token = _is_allowed.set(False)
+    try:
+        yield
+    finally:
+        _is_allowed.reset(token)
 
 
 class Reduction(Generic[T]):
@@ -38,7 +56,7 @@ class Reduction(Generic[T]):
 
     def accepts(self, candidate: T) -> bool:
         """Return whether a new candidate still shows the failure, and make it the case if so."""
-        if self.budget <= 0 or candidate in self._tried:
+        if not self._goes_on() or candidate in self._tried:
             return False
         self._tried.add(candidate)
         played = self._replay(candidate)
@@ -51,7 +69,7 @@ class Reduction(Generic[T]):
 
     def accepts_any(self, candidates: Iterable[T]) -> bool:
         """Take the first candidate that still shows the failure, and return whether one does."""
-        return any(map(self.accepts, itertools.takewhile(lambda _: self.budget > 0, candidates)))
+        return any(map(self.accepts, itertools.takewhile(lambda _: self._goes_on(), candidates)))
 
     def run(self, *passes: Callable[[T], Iterable[T]], resumes: bool = False) -> T:
         """Try the simpler candidates of each pass until none is taken, and return the case.
@@ -66,10 +84,13 @@ class Reduction(Generic[T]):
                 self._run_pass(simpler, resumes=resumes)
         return self.case
 
+    def _goes_on(self) -> bool:
+        return self.budget > 0 and _is_allowed.get()
+
     def _run_pass(self, simpler: Callable[[T], Iterable[T]], *, resumes: bool) -> None:
         position = 0
         remaining = iter(simpler(self.case))
-        while self.budget > 0 and (candidate := next(remaining, None)) is not None:
+        while self._goes_on() and (candidate := next(remaining, None)) is not None:
             if self.accepts(candidate):
                 remaining = itertools.islice(simpler(self.case), position, None)
             elif resumes:
@@ -89,6 +110,13 @@ def smallest(
     'cr'
     """
     return Reduction(start, if_failing(fails), budget, cost).run(simpler)
+
+
+def first_failing(start: T, others: Iterable[T], fails: Callable[[T], bool]) -> T:
+    """Return the first of some plainer cases that fails, or else `start`."""
+    search = Reduction(start, if_failing(fails))
+    search.accepts_any(itertools.takewhile(lambda other: other != start, others))
+    return search.case
 
 
 def if_failing(fails: Callable[[T], bool]) -> Callable[[T], T | None]:

@@ -92,7 +92,8 @@ class Search:
         kinds: dict[tuple[object, ...], list[str]] = {}
         for key in keys:
             old, new = self.answers[key]
-            kinds.setdefault((old.endings, new.endings, *new.points), []).append(key)
+            kind = source_of(key) == WIDE, old.endings, new.endings, *new.points
+            kinds.setdefault(kind, []).append(key)
         turns = itertools.zip_longest(*kinds.values(), fillvalue="")
         return [key for turn in turns for key in turn if key]
 

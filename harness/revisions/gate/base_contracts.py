@@ -10,7 +10,7 @@ import contextlib
 import dataclasses
 import functools
 import sys
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.hunks import Change
@@ -34,6 +34,7 @@ from fuzzfarm.harness.workers.protocol.comparisons import (
 )
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
@@ -79,6 +80,8 @@ def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:
         plan.options, sharing=sharing, regressions=regressions, resting=frozenset(resting)
     )
 
+    others = _never_compared(job for job in plan.jobs if job.name not in resting)
+
     def conclude(results: Results) -> Iterator[Item]:
         yield from plan.conclude(results._replace(statements=results.statements | reached))
 
@@ -87,8 +90,31 @@ def applied(plan: Plan, code: ChangedCode, scale: float) -> Plan:
         options=options,
         conclude=conclude,
         notes=(*plan.notes, *(note for each in comparisons for note in each.events(reached))),
-        omitted=(*plan.omitted, *(gap for each in comparisons for gap in each.gaps())),
+        omitted=(*plan.omitted, *(gap for each in comparisons for gap in each.gaps()), *others),
     )
+
+
+def _never_compared(jobs: Iterable[Job]) -> Iterator[Item]:
+    """Yield an item for each of the user's subjects that has no contract, and so no comparison."""
+    for name, job in {_subject_of(job): job for job in jobs}.items():
+        item = job.selected
+        if item.subject.is_application:
+            kind = "an application"
+        elif job.has_server:
+            kind = "a server"
+        elif item.subject.of_target and item.is_users and not job.has_contract:
+            kind = "a pinned release"
+        else:  # tests and harnesses only pass or fail, and other subjects are not the user's
+            continue
+        yield _gap(name, f"for {kind}, the base only gets the inputs that fail")
+
+
+def _subject_of(job: Job) -> str:
+    return f"{job.selected.found.name}@{job.selected.subject_name}"
+
+
+def _gap(subject: str, reason: str, part: str = "the comparison") -> Item:
+    return not_tested(Owed.COMPARISON, f"{part} of {short_form(subject)} with the base", reason)
 
 
 class _Rejection(NamedTuple):
@@ -117,6 +143,7 @@ class _Comparison:
         self._other_results: list[str] = []
         self._inputs = 0
         self._early_end: EarlyEnd | None = None
+        self._is_judged = True
         self.work: dict[str, int] = {}
         """The items of `Sharing.work`."""
         self.limits_s: dict[str, float] = {}
@@ -180,9 +207,11 @@ class _Comparison:
         regressions = Regressions(search)
         regressions.find()
         changed = subject_versions.changed_calls(search, regressions)
-        self.regressions = [
-            (self._job_of(source_of(key)), data_of(key)) for key in regressions.claims
-        ]
+        self._is_judged = regressions.is_complete
+        is_near_old_flaw = any(regressions.claims.values())
+        for key in regressions.claims:
+            job = dataclasses.replace(self._job_of(source_of(key)), keeps_input=is_near_old_flaw)
+            self.regressions.append((job, data_of(key)))
         # The jobs report the valid inputs that now fail.
         changed = [
             call
@@ -243,18 +272,23 @@ class _Comparison:
         return [event]
 
     def gaps(self) -> list[Item]:
-        """Return the item for inputs that were not compared, unless a job shows the cause."""
-        if not self._code.changes.commit:
-            return []
+        """Return the item for the inputs that were not compared, if there are any."""
         part = "the comparison"
-        if self._base is None:
+        if not self._code.changes.commit:
+            reason = "the base is unknown"
+        elif self._base is None:
             reason = self._why_no_base
+        elif self._now is None or self._now.is_broken:
+            reason = "the changed code cannot be loaded, or fails a trial call"
         elif self._early_end is not None:
             part, reason = "the rest of the comparison", self._early_end.value
+        elif not (self._is_judged or self.regressions):
+            part, reason = "the rest of the comparison", "too many answers differ to judge them all"
+        elif not self._inputs:
+            reason = "no input has got an answer from both versions"
         else:
             return []
-        subject = f"{self._job.selected.found.name}@{self._job.selected.subject_name}"
-        return [not_tested(Owed.COMPARISON, f"{part} of {subject} with the base", reason)]
+        return [_gap(_subject_of(self._job), reason, part)]
 
 
 def _rejections(search: Search) -> Iterator[_Rejection]:

@@ -22,7 +22,7 @@ import signal
 import sys
 import tempfile
 import traceback
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import CodeType, FrameType
 from typing import Any, Final
 
@@ -48,7 +48,6 @@ from fuzzfarm.harness.workers.timing import time_limit
 from fuzzfarm.targets.kit import acceptance, parts, transcripts, trial_cases
 from fuzzfarm.targets.kit.broken_sample import BrokenSubject
 from fuzzfarm.targets.kit.program_code import ProgramCode, code_of
-from fuzzfarm.targets.kit.reduction import smallest
 from fuzzfarm.targets.kit.transcripts import WrittenCall
 from fuzzfarm.targets.kit.trial_cases import is_accident_of_ours
 from fuzzfarm.targets.support.errors import FarmError
@@ -147,6 +146,7 @@ MOST_CALLS: Final = 60
 MOST_COUNTED: Final = 2000
 """The number of calls that are recorded, so that those of a program count as work."""
 MOST_CLAIMS: Final = 60
+MOST_SIMILAR: Final = 16
 MOST_SMALLER: Final = 200
 MOST_WORK: Final = 400_000
 """The counted work after which an input is stopped, unless it is one of the valid ones."""
@@ -290,30 +290,46 @@ class _Version:
 
     def claims(self, key: str) -> list[str]:
         """Return the claims of an input, each as the key of an input for its check."""
-        found = itertools.islice(self._wide.claims(self._subject, data_of(key)), MOST_CLAIMS)
-        return [key_of(claim.check, claim.encode()) for claim in found]
+        data: bytes | None = data_of(key)
+        if source_of(key) != WIDE:
+            convert = self._wide.of_valid if source_of(key) == VALID else self._wide.of_stored
+            data = convert(self._subject, data_of(key))
+        return [] if data is None else _keys_of(self._wide.claims(self._subject, data), MOST_CLAIMS)
 
     def verdict(self, key: str) -> Verdict:
         """Run the check of a claim."""
         return self._judged(_claim_in(key))
 
-    def reduced(self, key: str) -> tuple[str, int]:
-        """Return the simplest claim that fails in the same way, and the work of finding it."""
+    def smaller_claims(self, item: tuple[str, int, int]) -> list[str]:
+        """Return a slice of the simpler claims, given the key of a claim and the two bounds."""
+        key, start, end = item
+        return _keys_of(self._wide.smaller_claims(_claim_in(key)), end)[start:]
+
+    def equivalent_claims(self, key: str) -> list[list[str]]:
+        """Return the claims that differ from one only by chance, each in a list of its own."""
+        others = _keys_of(self._wide.equivalent_claims(_claim_in(key)), MOST_SIMILAR)
+        return [[other] for other in others if other != key]
+
+    def mutated_claims(self, key: str) -> list[list[str]]:
+        """Return the claims of the same kind for each of some mutations of a claim's input."""
         claim = _claim_in(key)
-        first = self._judged(claim)
-        costs = [first.work]
+        parent = self._wide.of_stored(self._subject, claim.data)
+        if parent is None:
+            return []
+        rng = random.Random(0)
+        mutate = functools.partial(self._wide.mutate, self._subject, parent, Words(), rng)
+        mutations = (mutator_errors.or_parent(mutate, parent) for _ in range(4 * MOST_SIMILAR))
+        found = []
+        for data in dict.fromkeys(filter(None, mutations)):
+            own = self._wide.claims(self._subject, data)
+            alike = (other for other in own if other._replace(data=claim.data) == claim)
+            if (keys := _keys_of(alike, MOST_CLAIMS)) and key not in keys:
+                found.append(keys)
+        return found[:MOST_SIMILAR]
 
-        def fails(candidate: Claim) -> bool:
-            verdict = self._judged(candidate)
-            costs.append(verdict.work)
-            return bool(verdict.failure) and verdict.rule == first.rule
-
-        def cost(_candidate: Claim) -> float:
-            return math.inf if self.has_hung else costs[-1]
-
-        budget = REDUCING_WORK * self._wide.work_factor - cost(claim)
-        claim = smallest(claim, self._wide.smaller_claims, fails, budget, cost)
-        return key_of(claim.check, claim.encode()), sum(costs)
+    def reducing_work(self, _item: None) -> int:
+        """Return the counted work that one version may spend on the reduction of a claim."""
+        return REDUCING_WORK * self._wide.work_factor
 
     def _mutations(self, name: str) -> Iterator[bytes]:
         small = [data for data in self._pool if len(data) <= trial_cases.MOST_BYTES]
@@ -388,6 +404,10 @@ class _Version:
             work += CALL_OF_PROGRAM * len(made)
             work += RESTART_OF_PROGRAM * sum(isinstance(call.value, ProgramCrash) for call in made)
         return work
+
+
+def _keys_of(found: Iterable[Claim], most: int) -> list[str]:
+    return [key_of(claim.check, claim.encode()) for claim in itertools.islice(found, most)]
 
 
 def _claim_in(key: str) -> Claim:

@@ -30,7 +30,10 @@ class Operation(enum.StrEnum):
     WRITTEN = "written"
     CLAIMS = "claims"
     VERDICT = "verdict"
-    REDUCED = "reduced"
+    SMALLER_CLAIMS = "smaller_claims"
+    EQUIVALENT_CLAIMS = "equivalent_claims"
+    MUTATED_CLAIMS = "mutated_claims"
+    REDUCING_WORK = "reducing_work"
 
 
 class Setup(NamedTuple):

@@ -31,6 +31,7 @@ from fuzzfarm.targets.toolkit.token_mutations import Words
 _LEAVES_WITHIN_TICKS: Final = 10
 _PROMPT_TICKS: Final = 4
 """The ticks in which the base has to notice a leave, so that the change gets time to spare."""
+_OTHER_SEEDS: Final = 8
 _FLOOD: Final = 100
 """The datagrams of a node in a tick or a second that end a scenario, which would take minutes."""
 
@@ -135,6 +136,13 @@ def _smaller_claims(claim: Claim) -> Iterator[Claim]:
     yield from (claim._replace(data=data) for data in _smaller(claim.data))
 
 
+def _with_other_seeds(claim: Claim) -> Iterator[Claim]:
+    start, *steps = FORMAT.decode(claim.data)
+    for seed in range(_OTHER_SEEDS):
+        other = Operation("start", (start.arguments[0], seed))
+        yield claim._replace(data=FORMAT.encode([other, *steps]))
+
+
 COMPARISON: Final = Comparison(
     examples=lambda _subject: scenarios.examples(),
     draw=lambda _subject, rng: scenarios.build(drawing.from_random(rng)),
@@ -142,6 +150,7 @@ COMPARISON: Final = Comparison(
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,
+    equivalent_claims=_with_other_seeds,
     smaller=_smaller,
     cost=10,
     work_factor=8,

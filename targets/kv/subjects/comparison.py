@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import json
 import random
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -58,6 +59,11 @@ def _mutate(subject: OwnStore, data: bytes, words: Words, rng: random.Random) ->
     drawer = _drawer(subject, rng, words)
     is_new = rng.random() < 0.3  # only a mutation gets the words
     return FORMAT.encode(drawer.history() if is_new else drawer.mutated(FORMAT.decode(data)))
+
+
+def _of_valid(_subject: OwnStore, write: bytes) -> bytes:
+    key, value, ttl = json.loads(write)
+    return FORMAT.encode([Operation("set", (key, value, ttl)), Operation("delete", (key,))])
 
 
 def _reopens(operations: Sequence[Operation]) -> bool:
@@ -181,6 +187,7 @@ COMPARISON: Final = Comparison(
     draw=lambda subject, rng: FORMAT.encode(_drawer(subject, rng, Words()).history()),
     mutate=_mutate,
     of_stored=lambda _subject, data: data if FORMAT.decode(data) else None,
+    of_valid=_of_valid,
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,

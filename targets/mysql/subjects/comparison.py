@@ -139,6 +139,7 @@ COMPARISON: Final = Comparison(
     draw=_draw,
     mutate=_mutate,
     of_stored=_of_stored,
+    of_valid=_of_stored,
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,

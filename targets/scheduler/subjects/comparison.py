@@ -210,6 +210,14 @@ def _smaller_claims(claim: Claim) -> Iterator[Claim]:
         yield Claim(claim.check, data, declarations)
 
 
+def _at_other_seconds(claim: Claim) -> Iterator[Claim]:
+    """Yield a claim for other seconds of its minute, all of which have the same right answer."""
+    if (probe := decode(claim.data)) is not None:
+        for second in range(0, 60, 8):
+            start_s = probe.start_s // 60 * 60 + second
+            yield claim._replace(data=probe._replace(start_s=start_s).encode())
+
+
 def _is_well_formed(data: bytes) -> bool:
     probe = decode(data)
     return probe is not None and probes.is_well_formed(probe)
@@ -223,6 +231,7 @@ COMPARISON: Final = Comparison(
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,
+    equivalent_claims=_at_other_seconds,
     smaller=_smaller,
     is_well_formed=_is_well_formed,
     cost=5,

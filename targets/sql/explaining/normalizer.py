@@ -5,12 +5,12 @@ from __future__ import annotations
 import dataclasses
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kit import writing
 from fuzzfarm.targets.kit.call_writer import CallWriter
-from fuzzfarm.targets.kit.reduction import smallest
+from fuzzfarm.targets.kit.reduction import first_failing, smallest
 from fuzzfarm.targets.sql.checks import needs, one_value
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.claims import MARKER
@@ -204,21 +204,21 @@ class _Writer:
 
     def _moved(self, texts: tuple[str, ...], fails: Callable[..., bool]) -> tuple[str, ...]:
         """Return the literals in a plain statement if they fail there, or else the same texts."""
+        return first_failing(texts, self._in_frames(texts), lambda moved: fails(*moved))
+
+    def _in_frames(self, texts: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
         columns = [
             [token.text for token in self._lexer.tokens(text) if token.kind in LITERALS]
             for text in texts
         ]
         if len(set(map(len, columns))) > 1:
-            return texts
+            return
         for frame in _FRAMES:
             count = frame.count("{}")
             if not frame.startswith(_QUERY) and not self._hides_plain_values(frame):
                 continue  # it has a bug of its own, which any literal would show
             for start in range(min(_MOST_MOVED, len(columns[0]) - count + 1)):
-                moved = tuple(frame.format(*column[start : start + count]) for column in columns)
-                if fails(*moved):
-                    return moved
-        return texts
+                yield tuple(frame.format(*column[start : start + count]) for column in columns)
 
     def _hides_plain_values(self, frame: str) -> bool:
         return all(
@@ -265,14 +265,13 @@ class _Writer:
             for first, second in tokens
             if first != second and first.kind is second.kind and first.kind in GAPS
         ]
+        moved: list[tuple[str, ...]] = []
         for first, second in gaps[:_MOST_MOVED]:
             frame = "SELECT a {} FROM t"
             if first.kind is TokenKind.BLANK:
                 frame = "SELECT a{}FROM t"
-            moved = (frame.format(first.text), frame.format(second.text))
-            if fails(*moved):
-                return moved
-        return texts
+            moved.append((frame.format(first.text), frame.format(second.text)))
+        return first_failing(texts, moved, lambda other: fails(*other))
 
     def _needs_of(self, pair: Pair, texts: tuple[str, ...]) -> tuple[str, ...]:
         first, second = map(self._lexer.tokens, texts)

@@ -86,6 +86,7 @@ COMPARISON: Final = Comparison(
     draw=_draw,
     mutate=_mutate,
     of_stored=_of_stored,
+    of_valid=lambda _subject, data: _input(_VALID, data.decode()),
     send=_send,
     claims=_claims,
     smaller_claims=_smaller_claims,

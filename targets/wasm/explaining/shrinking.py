@@ -11,7 +11,7 @@ import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.kit.reduction import Reduction, if_failing
+from fuzzfarm.targets.kit.reduction import Reduction, first_failing, if_failing
 from fuzzfarm.targets.wasm.explaining.layout import CODE, FUNCTIONS, sections_of, without
 from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION
 from fuzzfarm.targets.wasm.inputs.encoder import encode
@@ -63,7 +63,7 @@ def plainest(data: bytes, fails: Callable[[bytes], bool]) -> bytes:
     """Shrink a valid module, and prefer the plain example of one of its sections if that fails."""
     data = shrunk(data, fails)
     examples = (WITH_SECTION.get(section.id) for section in sections_of(data))
-    return next((example for example in examples if example and fails(example)), data)
+    return first_failing(data, filter(None, examples), fails)
 
 
 def _without_sections(data: bytes) -> Iterator[bytes]:

@@ -92,3 +92,57 @@ def test_a_wide_input_that_now_ends_the_process_fails(tmp_path):
         "    file = os", "    if url.endswith('.woff2'):\n        os.abort()\n    file = os"
     )
     assert "SIGABRT" in gate(project, 1, "--executions", "1")
+
+
+MARKED = (
+    "    return LITERAL",
+    "    if any(mark in sql for mark in MARKS):\n        [].pop()\n    return LITERAL",
+)
+
+
+@pytest.mark.nightly
+def test_a_regression_next_to_an_old_bug_is_shown_with_an_input_that_the_base_passes(tmp_path):
+    project = Project(tmp_path, "sql", edit=MARKED)
+    source = project.farm.project / "part.py"
+    marked = source.read_text()
+    source.write_text(f'{marked}\nMARKS = ["()"]\n')
+    project.commit()
+    source.write_text(f'{marked}\nMARKS = ["()", "(*)"]\n')
+    output = gate(project, 1, "sql:total")
+    (crash,) = [line.split()[0] for line in output.splitlines() if " new, confirmed" in line]
+    home = ("--home", str(project.farm.home / "gate"))
+    shown = project.farm.triage("show", crash, *home).stdout
+    for text in (output, shown, project.farm.fuzz("replay", crash, *home).stdout):
+        (call,) = [line for line in text.splitlines() if ">>> subject(" in line]
+        assert "(*)" in call
+        assert "()" not in call
+    source.write_text(f'{marked}\nMARKS = ["()"]\n')
+    (stored,) = (project.farm.home / "gate" / "crashes" / crash).glob("input*")
+    assert project.farm.fuzz("replay", str(stored), "sql:total").code == 0
+
+
+@pytest.mark.nightly
+def test_a_leak_that_only_a_valid_input_shows_fails(tmp_path):
+    project = Project(tmp_path, "sql")
+    only = 'sql.startswith("INSERT INTO t SET a = ") and "DUPLICATE KEY UPDATE a = " in sql'
+    project.edit("    return LITERAL", f"    if {only}:\n        return sql\n    return LITERAL")
+    assert "the digest reveals" in gate(project, 1, "sql:total")
+
+
+APPLICATION = """
+def app(environ, start_response):
+    start_response("404 Not Found", [("Content-Length", "0")])
+    return []
+"""
+
+
+def test_a_subject_that_is_not_compared_is_named(tmp_path):
+    project = Project(tmp_path, "path")
+    (project.farm.project / "web.py").write_text(APPLICATION)
+    done = project.farm.fuzz(
+        "gate", "path:total@wsgi://web:app", "--base", "HEAD", "--executions", "1", "--yes"
+    )
+    assert (
+        "not tested: the comparison of path@wsgi://web:app with the base: for an application, "
+        "the base only gets the inputs that fail"
+    ) in done.stdout, done.stderr
