@@ -52,6 +52,12 @@ class Demonstration:
     """The language of a program's session, or `COMMANDS`. It is empty for Python."""
     is_rejection: bool = False
     """Whether the last statement raises an exception, so that a caller notices the failure."""
+    message: str | None = None
+    stack: str = ""
+    """The error of the session, which may have a smaller input than the stored one.
+
+    The stack of a recorded session is unknown. See `Failure.demonstrated`.
+    """
     line: SourceLine | None = None
     """The line that has raised or returned the last outcome."""
     suspect: SourceLine | None = None
@@ -91,7 +97,7 @@ class Demonstration:
 
     def texts(self) -> Iterator[str]:
         """Yield each text that could contain a secret."""
-        yield from (self.function, self.summary, self.expected)
+        yield from (self.function, self.summary, self.expected, self.message or "", self.stack)
         yield from (text for step in self.session for text in step)
         for line in filter(None, (self.line, self.suspect, self.changed)):
             yield from (line.file, line.code)
@@ -113,6 +119,8 @@ class Demonstration:
             function=change(self.function),
             summary=change(self.summary),
             expected=change(self.expected),
+            message=self.message and change(self.message),
+            stack=change(self.stack),
             session=tuple(Step(change(code), change(outcome)) for code, outcome in self.session),
             line=of_line(self.line),
             suspect=of_line(self.suspect),
@@ -149,6 +157,8 @@ class Demonstration:
             session=tuple(map(_step, record["session"])),
             language=str(record.get("language", "")),
             is_rejection=bool(record["is_rejection"]),
+            message=None if record.get("message") is None else str(record["message"]),
+            stack=str(record.get("stack", "")),
             line=_line(record["line"]) if record["line"] else None,
             suspect=_line(record["suspect"]) if record["suspect"] else None,
             changed=_line(record["changed"]) if record["changed"] else None,

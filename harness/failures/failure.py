@@ -166,6 +166,17 @@ class Failure:
         return self.demonstration.weakness
 
     @property
+    def demonstrated(self) -> Failure:
+        """The failure with the message and the stack of the calls that a report shows."""
+        shown = self.demonstration
+        if shown is None or shown.message is None or self.kind == "oracle":
+            return self
+        # Without a stack of their own, the stored one fits the calls only if it ends alike.
+        is_alike = shown.message.split() == self.message.split()
+        text = shown.stack or (self.text if is_alike else "")
+        return dataclasses.replace(self, message=shown.message, text=text)
+
+    @property
     def short_text(self) -> str:
         """The text for the console, in which a cluster's evidence is brief."""
         if self.evidence is None:

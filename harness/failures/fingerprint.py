@@ -484,7 +484,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         whole = head + printable(demonstration.given, also="")
         return whole if len(whole) <= LONGEST_TITLE else head
     call = None if replaced_error(failure) else blamed(failure, own)
-    failure = _shown(failure, Sieve(failure, own))
+    failure = _shown(failure.demonstrated, Sieve(failure, own))
     message = failure.message
     if failure.kind == "hang":
         message = message.partition(ENDLESS_IN)[0]
@@ -507,6 +507,9 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         head = f"{_type(failure.type)}{there}"
     head = f"unnamed {head}" if is_unnamed(failure) else head
     first = message.strip().partition("\n")[0]
+    left, _, right = first.removeprefix("assert ").partition(" == ")
+    if left and left == right:  # pytest has cut out the difference
+        first = "two values differ, although they print alike"
     head = printable(head, also="")
     message = printable(first[: 2 * TITLE_MESSAGE], also="")
     return f"{head}: {_shortened(message, TITLE_MESSAGE)}" if message else head

@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit import owed as outcomes
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Hang
-from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
+from fuzzfarm.targets.toolkit.outcomes import of_exception, of_result
 from fuzzfarm.targets.toolkit.owed import Owed
 from fuzzfarm.targets.toolkit.scripts import Script, Setting, Step, block, indented
 
@@ -109,7 +109,7 @@ def earlier_step(setting: Setting, code: str, call: Call | None) -> Step:
 def outcome_of(call: Call) -> str:
     """Return the result of a call, or its exception, as an interactive interpreter shows it."""
     if call.ending is Ending.RESULT or not isinstance(call.value, BaseException):
-        return of_value(call.value)
+        return of_result(call.value)
     return of_exception(call.value)
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 TYPE_CHECKING = False  # importing `typing` would slow down `import fuzzfarm`
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.owed import Owed
@@ -65,9 +67,10 @@ class Violation(AssertionError):
         if check:
             oracle = f"{check}: {oracle}"
         lines = [f"{oracle}: {detail}" if detail else oracle]
-        for label, value in (("expected:", expected), ("actual:  ", actual)):
-            if value is not _ABSENT:
-                lines.append(f"  {label} {shown(value)}")
+        texts = _contrasted(expected, actual)
+        for label, text in zip(("expected:", "actual:  "), texts, strict=True):
+            if text is not None:
+                lines.append(f"  {label} {text}")
         super().__init__("\n".join(lines))
         self.oracle = oracle if key is None else key
         self.summary = oracle
@@ -90,11 +93,44 @@ def extended(violation: Violation, suffix: str, *, key: str | None = None) -> Vi
     return copy
 
 
+def _contrasted(expected: object, actual: object) -> tuple[str | None, str | None]:
+    """Return the values that are present as `shown` does, but with their difference in sight."""
+    if expected is _ABSENT or actual is _ABSENT:
+        first, second = (None if it is _ABSENT else shown(it) for it in (expected, actual))
+        return first, second
+    one, other = _whole(expected), _whole(actual)
+    if one != other:
+        return around_difference(one, other, MAX_VALUE) or (shown(expected), shown(actual))
+    kinds = [f"of type {type(value).__name__}" for value in (expected, actual)]
+    if kinds[0] == kinds[1]:
+        return shown(expected), f"{shown(actual)} (which only prints alike)"
+    return f"{shown(expected)} ({kinds[0]})", f"{shown(actual)} ({kinds[1]})"
+
+
+def around_difference(one: str, other: str, width: int) -> tuple[str, str] | None:
+    """Cut two texts to their first difference, or return None if a usual cut would leave that.
+
+    >>> around_difference("a" * 50 + "x" + "b" * 50, "a" * 50 + "y" + "b" * 50, 16)
+    ('…aaxbbbbbbbbbbb…', '…aaybbbbbbbbbbb…')
+    """
+    same = len(os.path.commonprefix((one, other)))  # noqa: RUF071 - these are no paths
+    if max(len(one), len(other)) <= width or same < width // 4 or one == other:
+        return None
+    start = same - width // 8
+    end = start + width - 2
+    first, second = (f"…{text[start:end]}{'…' * (len(text) > end)}" for text in (one, other))
+    return first, second
+
+
+def _whole(value: object) -> str:
+    try:
+        return " ".join(repr(value).splitlines())
+    except Exception:  # a broken `__repr__` of the subject must not hide the violation
+        return f"<a {type(value).__name__} that cannot be shown>"
+
+
 def shown(value: object) -> str:
     """Return the `repr` of a value on one line, without its middle if it is long."""
-    try:
-        text = " ".join(repr(value).splitlines())
-    except Exception:  # a broken `__repr__` of the subject must not hide the violation
-        text = f"<a {type(value).__name__} that cannot be shown>"
+    text = _whole(value)
     half = MAX_VALUE // 2
     return text if len(text) <= MAX_VALUE else f"{text[:half]} … {text[-half:]}"

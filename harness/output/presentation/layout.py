@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.reproducers import Line, Role
 from fuzzfarm.harness.events.finding import Certainty, Finding, Location
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.toolkit.oracles import around_difference
 from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_LISTED: Final = 30
@@ -47,6 +48,7 @@ def report(
     `requirement` is the check's own description of what it tests.
     """
     if finding.reproducer.is_session:
+        finding = _contrasted(finding, limits.value - len("expected: "))
         session = reproducer_lines(finding, limits) if with_input else []
         rest = [*_expectation(finding), *_source_lines(finding), *finding.remarks]
         return [*session, *(_limited(line, limits) for line in rest)]
@@ -98,6 +100,17 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     if finding.certainty != Certainty.FAILED or (width is None and finding.package):
         lines.append(finding.verdict)
     return lines
+
+
+def _contrasted(finding: Finding, width: int) -> Finding:
+    """Cut a long result and its expectation at the same place, which is where they differ."""
+    *earlier, last = finding.reproducer.lines
+    parts = around_difference(last.text, finding.expected, width)
+    if parts is None or last.role is not Role.OUTCOME:
+        return finding
+    lines = (*earlier, dataclasses.replace(last, text=parts[0]))
+    reproducer = dataclasses.replace(finding.reproducer, lines=lines)
+    return dataclasses.replace(finding, reproducer=reproducer, expected=parts[1])
 
 
 def _expectation(finding: Finding) -> Iterator[str]:

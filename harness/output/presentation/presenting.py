@@ -23,7 +23,7 @@ from fuzzfarm.harness.engines.reproducers import (
 )
 from fuzzfarm.harness.events.finding import Certainty, Finding, Location
 from fuzzfarm.harness.failures import unnamed
-from fuzzfarm.harness.failures.demonstration import COMMANDS
+from fuzzfarm.harness.failures.demonstration import COMMANDS, Demonstration
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.fingerprint_line import printable
@@ -135,11 +135,11 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     return Finding(
         kind=shown(failure.kind),
         title="",
-        observed=all_shown(_observed(failure)),
+        observed=all_shown(_observed(failure.demonstrated)),
         function=shown(demonstration.function if demonstration else ""),
         headline=headline,
         condition=shown(demonstration.given) if demonstration and headline else "",
-        expected=shown(demonstration.expected if demonstration else ""),
+        expected=shown(_expected(demonstration) if demonstration else ""),
         reason=shown(demonstration.reason if demonstration else ""),
         suspects=all_shown(suspects(failure, root)),
         reproducer=reproducer,
@@ -188,6 +188,15 @@ def _headline(failure: Failure) -> str:
         return ""
     _, _, error_class = failure.type.rpartition(".")
     return f"{name}: {demonstration.summary or error_class}{demonstration.given}"
+
+
+def _expected(demonstration: Demonstration) -> str:
+    """Return the right outcome, with a remark if the wrong one looks like it."""
+    expected = demonstration.expected
+    results = [step.outcome for step in demonstration.session[-1:] if step.outcome]
+    if {*results}.isdisjoint((expected, *re.split(r",? or ", expected))):
+        return expected
+    return f"{expected}, from which the result differs in its type or in a part that is not shown"
 
 
 def _observed(failure: Failure) -> list[str]:

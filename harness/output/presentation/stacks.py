@@ -9,6 +9,7 @@ from typing import Final
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.failures.printed_cases import divided
 from fuzzfarm.harness.output.presentation import checkout_paths, layout, presenting
 from fuzzfarm.targets.toolkit import front_ends, notes
@@ -40,9 +41,14 @@ def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
     """Return the printed traceback without the reproducer, or else a list of the known frames."""
     failing = presenting.failing_of(crash)
     test = front_ends.named(crash.target).owning_test(failing.last_input)
-    frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failing.failure.frames]
-    text = _without_reproducer(failing.failure, test or "") or "\n".join(frames)
-    if failing.failure.demonstration and failing.failure.demonstration.session:
+    has_session = bool(failing.failure.demonstration and failing.failure.demonstration.session)
+    frames = [
+        f"{frame.file}:{frame.line} in {frame.function}"
+        for frame in failing.failure.frames
+        if not (has_session and frame.module.startswith(OURS))
+    ]
+    text = _without_reproducer(failing.failure.demonstrated, test or "") or "\n".join(frames)
+    if has_session:
         text = _without_our_frames(text)
     text = checkout_paths.translated(text, failing.failure, root or pathlib.Path.cwd())
     return text or "(none: the process ended without printing a stack)"
@@ -71,8 +77,8 @@ def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> st
         report = "\n".join(layout.report(finding, layout.UNLIMITED))
         if _is_demonstrated_answer(failing.failure):
             return report
-        stack = _without_our_frames(_without_reproducer(failing.failure, ""))
-        return f"{stack}\n\n{report}"
+        stack = _without_our_frames(_without_reproducer(failing.failure.demonstrated, ""))
+        return f"{stack}\n\n{report}".lstrip()
     if not test:
         return stack
     if not is_verbose:

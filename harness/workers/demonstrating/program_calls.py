@@ -58,10 +58,10 @@ class _Writer:
     def of_reduced_crash(self, assessment: Demonstration, crash: ProgramCrash) -> Demonstration:
         """Return that demonstration without the earlier calls that the crash does not need."""
         wanted = fingerprint(failure_of_crash(crash), ())
-        exchanges = crash.exchanges
+        last = crash
 
         def replay(story: tuple[Request, ...]) -> tuple[Request, ...] | None:
-            nonlocal exchanges
+            nonlocal last
             creation = crash.exchanges[0].request
             if story and not self._code.interface.operations[0].parameters:
                 creation = creation._replace(time_ms=story[0].time_ms)
@@ -69,13 +69,17 @@ class _Writer:
                 self._code.program.replay([creation, *story])
             except ProgramCrash as again:
                 if fingerprint(failure_of_crash(again), ()) == wanted:
-                    exchanges = again.exchanges
-                    return story[: len(exchanges) - 1]
+                    last = again
+                    return story[: len(again.exchanges) - 1]
             return None
 
         requests = tuple(exchange.request for exchange in crash.exchanges[1:])
         shortest_story(Reduction(requests, replay, MOST_RESTARTS), _with_plainer_arguments)
-        return self.of_crash(assessment, exchanges)
+        shown = failure_of_crash(last)
+        found = self.of_crash(assessment, last.exchanges)
+        if not found.session:
+            return found
+        return dataclasses.replace(found, message=shown.message, stack=shown.text)
 
     def of_answer(
         self, assessment: Demonstration, explanation: Explanation | None, failed: FailedCase

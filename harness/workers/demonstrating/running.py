@@ -17,7 +17,7 @@ from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.harness.workers.demonstrating import sources
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import source_lines
-from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
+from fuzzfarm.targets.toolkit.outcomes import of_exception, of_result
 from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import LastLine, SourceLine
 
@@ -62,24 +62,26 @@ class Session(NamedTuple):
     """Whether the last statement has raised an exception."""
     executed: Mapping[tuple[str, int], str]
     """See `LastLine.executed`."""
+    error: Exception | None = None
+    """That exception, if the session has run."""
 
 
 def session(steps: Sequence[Step], own: Sequence[str]) -> Session:
     """Run a session. `own` has the modules of the code under test."""
     namespace: dict[str, Any] = {"__name__": "__main__"}
     done = []
-    has_raised = False
+    error = None
     with _folder() as folder, source_lines.watching(own) as tracer:
         for step in steps:
             if step.code == sources.NEW_FOLDER:
                 namespace[sources.FOLDER] = folder
                 outcome = ""
             else:
-                outcome, has_raised = _outcome(step.code, namespace, tracer)
+                outcome, error = _outcome(step.code, namespace, tracer)
             done.append(Step(step.code, outcome.replace(str(folder), f"{{{sources.FOLDER}}}")))
     if not done[-1].outcome and _is_expression(done[-1].code):
         done[-1] = Step(done[-1].code, "None")
-    return Session(done, tracer.found, has_raised, tracer.executed)
+    return Session(done, tracer.found, error is not None, tracer.executed, error)
 
 
 def folder_after(steps: Sequence[Step], look: Callable[[pathlib.Path], T]) -> T:
@@ -98,16 +100,18 @@ def _is_expression(code: str) -> bool:
     return len(statements) == 1 and isinstance(statements[0], ast.Expr)
 
 
-def _outcome(code: str, namespace: dict[str, Any], tracer: LastLine) -> tuple[str, bool]:
-    """Run one statement. Return what an interpreter would print last, and whether it has raised."""
+def _outcome(
+    code: str, namespace: dict[str, Any], tracer: LastLine
+) -> tuple[str, Exception | None]:
+    """Run one statement. Return what an interpreter would print last, and its exception."""
     mode = "eval" if _is_expression(code) else "exec"
     try:
         value = eval(compile(code, SCRIPT_FILE, mode), namespace)
     except Exception as error:  # the exception is the outcome
         with tracer.paused():
-            return of_exception(error), True
+            return of_exception(error), error
     with tracer.paused():  # showing an object may run its class's code
-        return "" if value is None else of_value(value), False
+        return "" if value is None else of_result(value), None
 
 
 def fails(test: RegressionTest) -> bool:

@@ -8,6 +8,7 @@ import traceback
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.failures import failure
 from fuzzfarm.harness.failures.check_errors import CheckError, own_error
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
@@ -18,6 +19,7 @@ from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.timing.time_limit import cpu_limit
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.kit import reduction
 from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.program.settings import in_record
@@ -35,11 +37,12 @@ def of(
 ) -> Iterator[Demonstration | None]:
     """Yield ever more complete demonstrations. The first has not run the subject again."""
     errors: list[CheckError] = []
-    for found in _stages(loaded, spec, failed, errors, explains=explains):
-        if errors:
-            yield dataclasses.replace(found or _UNKNOWN, own_error=errors[0])
-        else:
-            yield found
+    with reduction.suspended() if spec.keeps_input else contextlib.nullcontext():
+        for found in _stages(loaded, spec, failed, errors, explains=explains):
+            if errors:
+                yield dataclasses.replace(found or _UNKNOWN, own_error=errors[0])
+            else:
+                yield found
 
 
 def _stages(
@@ -65,7 +68,13 @@ def _stages(
         return
     executed: dict[tuple[str, int], str] = {}
     with _optional(errors):
-        found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
+        assessment = found
+        found = explained(assessment, explainer.explain(failed), failed, loaded.own, executed)
+        if _shows_other_error(found, failed):
+            executed.clear()
+            with reduction.suspended():
+                explanation = explainer.explain(failed)
+            found = explained(assessment, explanation, failed, loaded.own, executed)
         if found.session and loaded.subject.of_target:
             set_up = map(Step, FunctionSettings.of_subject(loaded.subject).session_set_up)
             found = dataclasses.replace(found, session=(*set_up, *found.session))
@@ -82,6 +91,15 @@ def _stages(
             found = dataclasses.replace(found, suspect=suspect, changed=changed)
             found = adapters.with_fair_lines(found, failed.error, loaded.subject)
         yield found
+
+
+def _shows_other_error(found: Demonstration, failed: FailedCase) -> bool:
+    """Return whether a reduction has led to an exception at a line that the failure lacks."""
+    if found.line is None or not found.stack or isinstance(failed.error, RecursionError):
+        return False
+    frames = traceback.walk_tb(failed.error.__traceback__)
+    lines = {(frame.f_globals.get("__name__"), line) for frame, line in frames}
+    return (found.line.module, found.line.line) not in lines
 
 
 @contextlib.contextmanager
@@ -130,12 +148,28 @@ def explained(
     if executed is not None:
         executed.update(session.executed)
     return dataclasses.replace(
-        found,
+        _with_error(found, session, failed.error),
         session=tuple(session.steps),
         is_rejection=session.has_raised,
         line=session.line,
         test=test,
     )
+
+
+def _with_error(
+    found: Demonstration, session: running.Session, error: BaseException
+) -> Demonstration:
+    """Add the message and the stack with which a session repeats an exception."""
+    name, _, message = session.steps[-1].outcome.partition(": ")
+    if name != type(error).__name__ or isinstance(error, BaseExceptionGroup):
+        return found
+    if session.error is None:
+        return dataclasses.replace(found, message=message)
+    # The first two frames are those of the session.
+    first = session.error.__traceback__
+    below = first and first.tb_next and first.tb_next.tb_next
+    again = failure.from_exception(session.error.with_traceback(below))
+    return dataclasses.replace(found, message=again.message, stack=again.text)
 
 
 def _modules(function: str, own: Sequence[str]) -> list[str]:

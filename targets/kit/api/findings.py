@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.kit.api.judging import Case
@@ -14,6 +15,7 @@ from fuzzfarm.targets.toolkit.explanations import (
     FailedCase,
     InputClass,
 )
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.same_failure import error_of, is_cheap, is_same
 
 MOST_CALLS: Final = 400
@@ -53,7 +55,11 @@ def explain(failed: FailedCase) -> Explanation | None:
     if is_cheap(failed.error):
         search = Reduction(failed.data, replay, MOST_CALLS * kit.cost**2, lambda _: made or 1)
         search.run(kit.inputs.simpler)
-    return kit.explanation(subject, *best)
+    found = kit.explanation(subject, *best)
+    *_, error = best
+    if isinstance(error, Violation) and not found.summary:  # one key may have several wordings
+        return dataclasses.replace(found, summary=error.symptom)
+    return found
 
 
 def _weakness(assessment: Assessment) -> tuple[bool, int]:

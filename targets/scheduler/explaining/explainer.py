@@ -90,6 +90,7 @@ def explain(failed: FailedCase) -> Explanation:
     timed = [step for step in story if step.name != "wait"]
     return Explanation(
         function=function,
+        summary=error.symptom if isinstance(error, Violation) else "",
         expected=expected,
         needs=needs,
         script=script,

@@ -242,10 +242,20 @@ class JudgedStore:
 
     def _fits_new_store(self, pairs: Pairs) -> bool:
         other = self.shape.calls(self.timeline)
-        results = [other.set(key, value, None) for key, value in pairs]
-        fits = REJECTED not in results and all(other.get(key) == value for key, value in pairs)
+        made: list[Operation] = []
+
+        def call(name: str, *arguments: object) -> object:
+            made.append(Operation(name, arguments))
+            try:
+                return getattr(other, name)(*arguments)
+            except Exception:  # the finding has to show the calls to the store that has failed
+                self.log.operations[:] = made
+                raise
+
+        results = [call("set", key, value, None) for key, value in pairs]
+        fits = REJECTED not in results and all(call("get", key) == value for key, value in pairs)
         for key, _ in pairs:
-            other.delete(key)
+            call("delete", key)
         return fits
 
 

@@ -39,7 +39,8 @@ class OwedTime(Owed):
 
     def answer(self) -> str:
         """Return the times."""
-        return " or ".join(text_of(moment.timestamp(), str(moment.tzinfo)) for moment in self.right)
+        texts = (text_of(moment.timestamp(), str(moment.tzinfo)) for moment in self.right)
+        return " or ".join(dict.fromkeys(texts))
 
 
 class ValidNextTimes(RuleBasedStateMachine):
