@@ -102,7 +102,8 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
 
 def unreduced(home: Home, failed: FailedInput) -> FailedInput:
     """Return a failure whose calls are those of its input, and not those of a smaller one."""
-    if failed.failure.demonstration is None or failed.job.keeps_input:
+    is_reduced = failed.failure.demonstration and failed.failure.kind not in ("hang", "memory")
+    if failed.job.keeps_input or not is_reduced:
         return failed
     job = dataclasses.replace(failed.job, keeps_input=True)
     with replay_cases.replaying(home, job, deterministic=True) as replayer:

@@ -15,7 +15,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.jobs.witness_replays import FailedInput, unreduced
 from fuzzfarm.harness.output.crash_description import early_title, has_choices, replay_command
 from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.comparison import FailureRepeats
@@ -142,9 +142,10 @@ class EarlyRegressions:
                 cause=cause_of(crash),
             )
             yield event
+        compared = unreduced(findings.home, failed).as_crash(findings.home)
         lines = [
             f"{crash.id} is a regression, so the gate will fail: {crash.title}",
-            f"  the base passes, but the change fails: {shown_input(crash)}",
+            f"  the base passes, but the change fails: {shown_input(compared)}",
         ]
         if len(self._regressions) == 1:
             lines.append("  the gate continues; Ctrl-C ends it, and prints the whole finding")

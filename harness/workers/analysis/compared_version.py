@@ -317,10 +317,13 @@ class _Version:
         if parent is None:
             return []
         rng = random.Random(0)
-        mutate = functools.partial(self._wide.mutate, self._subject, parent, Words(), rng)
+
+        def mutate() -> bytes:
+            return self._wide.mutate(self._subject, parent, Words(), rng) or parent
+
         mutations = (mutator_errors.or_parent(mutate, parent) for _ in range(4 * MOST_SIMILAR))
         found = []
-        for data in dict.fromkeys(filter(None, mutations)):
+        for data in dict.fromkeys(mutations):
             own = self._wide.claims(self._subject, data)
             alike = (other for other in own if other._replace(data=claim.data) == claim)
             if (keys := _keys_of(alike, MOST_CLAIMS)) and key not in keys:

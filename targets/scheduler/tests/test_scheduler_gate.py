@@ -7,7 +7,11 @@ import subprocess
 
 import pytest
 
+from fuzzfarm.harness.revisions.diff.subject_regressions import FEWEST_SIMILAR
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.scheduler.inputs import examples, probes
+from fuzzfarm.targets.scheduler.subjects.comparison import COMPARISON
+from fuzzfarm.targets.toolkit.claims import Claim
 
 pytestmark = pytest.mark.integration
 
@@ -92,3 +96,14 @@ def test_an_open_crash_does_not_keep_a_feature_from_being_saved(tmp_path):
     assert 'days = "either"' in (tmp_path / "pyproject.toml").read_text(), saved.stdout
     done = gate(farm, tmp_path, flawed.replace("else any", "else all"))
     assert done.code == 1, done.stdout + done.stderr
+
+
+def test_the_equivalents_of_a_claim_are_other_seconds_of_its_minute():
+    """A base that rounds up is right by luck just before a clock change, and only there."""
+    probe = next(iter(examples.fixed()))._replace(start_s=7199.5)
+    claim = Claim("expressions", probe.encode(), ("zones = true",))
+    others = [*COMPARISON.equivalent_claims(claim)]
+    assert {other.declarations for other in others} == {claim.declarations}
+    starts = {probes.decode(other.data).start_s for other in others}
+    assert len(starts) > FEWEST_SIMILAR
+    assert all(7140 <= start_s < 7199 for start_s in starts)
