@@ -15,6 +15,7 @@ from fuzzfarm.targets.toolkit.claims import Claim
 
 pytestmark = pytest.mark.integration
 
+MINUTE_S = 1_526_176_740
 SHOP = """from datetime import timedelta
 
 RANGES = ((0, 59), (0, 23), (1, 31), (1, 12), (0, 6))
@@ -100,10 +101,10 @@ def test_an_open_crash_does_not_keep_a_feature_from_being_saved(tmp_path):
 
 def test_the_equivalents_of_a_claim_are_other_seconds_of_its_minute():
     """A base that rounds up is right by luck just before a clock change, and only there."""
-    probe = next(iter(examples.fixed()))._replace(start_s=7199.5)
+    probe = next(iter(examples.fixed()))._replace(start_s=MINUTE_S + 59.5)
     claim = Claim("expressions", probe.encode(), ("zones = true",))
     others = [*COMPARISON.equivalent_claims(claim)]
     assert {other.declarations for other in others} == {claim.declarations}
     starts = {probes.decode(other.data).start_s for other in others}
     assert len(starts) > FEWEST_SIMILAR
-    assert all(7140 <= start_s < 7199 for start_s in starts)
+    assert all(0 <= start_s - MINUTE_S < 59 for start_s in starts)
