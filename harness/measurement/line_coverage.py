@@ -14,7 +14,7 @@ import pathlib
 import re
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from fuzzfarm.harness.crashes import regressions
@@ -72,6 +72,8 @@ class TracedInputs(NamedTuple):
     done: int
     lost: int
     late: int
+    failing: int
+    """The number of inputs in `done` that have failed."""
 
 
 def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
@@ -174,13 +176,14 @@ def _trace_batches(
 
     If an input kills its process, repeat the batch and that input separately.
     """
-    done = lost = late = fatal = 0
+    done = lost = late = fatal = failing = 0
     waiting = collections.deque(batches)
     while waiting:
         batch, limit_s = waiting.popleft()
-        count, position = _run_batch(job, batch, folder, limit_s)
-        if count is not None:
-            done += count
+        ran, position = _run_batch(job, batch, folder, limit_s)
+        if ran is not None:
+            done += ran["inputs"]
+            failing += ran["failing"]
         elif position is None or not batch or fatal >= MAX_FATAL:
             lost += 1
         else:
@@ -191,9 +194,9 @@ def _trace_batches(
                 (part, limit_s) for part in (batch[:position], batch[position + 1 :]) if part
             )
         if time.monotonic() >= job.deadline_s:
-            late = 0 if count is None else len(batch) - count
+            late = 0 if ran is None else len(batch) - ran["inputs"]
             break
-    return TracedInputs(done, lost, late + sum(len(batch) for batch, _ in waiting))
+    return TracedInputs(done, lost, late + sum(len(batch) for batch, _ in waiting), failing + fatal)
 
 
 def _run_batch(
@@ -203,8 +206,8 @@ def _run_batch(
     limit_s: float,
     *,
     is_fatal: bool = False,
-) -> tuple[int | None, int | None]:
-    """Return the number of inputs that ran, or else the index of one that killed the process."""
+) -> tuple[Mapping[str, Any] | None, int | None]:
+    """Return the tracer's counts of inputs, or else the index of one that killed the process."""
     import coverage
 
     with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
@@ -226,7 +229,7 @@ def _run_batch(
                 data.add_arcs(arc_log.read(path))
                 path.unlink()
         if ran is not None:
-            return ran["inputs"], None
+            return ran, None
         position = position_file.read_bytes() if position_file.exists() else b""
         return None, int(position) if position else None
 

@@ -47,6 +47,8 @@ class SuiteTrace:
     """Those that had another value than their default."""
     inputs: frozenset[pathlib.Path]
     """The stored inputs that ran."""
+    failing: frozenset[pathlib.Path]
+    """Those among them that did not pass."""
     notes: tuple[str, ...]
     late: int = 0
     """The number of tests that the deadline has cut short or left out."""
@@ -73,6 +75,7 @@ def trace(
             notes.append(f"{test} killed its process, so some of its test cases did not run")
     for (test,) in dict.fromkeys(entries[SuiteEvent.HUNG]):
         notes.append(f"{test} hung, which ended its sample of generated test cases")
+    inputs_that_ran = frozenset(paths[index] for _, index in entries[SuiteEvent.INPUT])
     return SuiteTrace(
         files=files,
         third_party=third_party,
@@ -80,7 +83,8 @@ def trace(
         tests=tuple(_tests(entries, files)),
         optional=frozenset(entries[SuiteEvent.OPTIONAL]),
         varied=frozenset(entries[SuiteEvent.VARIED]),
-        inputs=frozenset(paths[index] for _, index in entries[SuiteEvent.INPUT]),
+        inputs=inputs_that_ran,
+        failing=inputs_that_ran - {paths[index] for _, index in entries[SuiteEvent.PASSED]},
         notes=tuple(notes),
         late=len(set(entries[SuiteEvent.LATE])),
     )

@@ -84,13 +84,13 @@ def _collect(
         failed = line_coverage.write_failing(job, store, crashes, folder)
         suite = suite_trace.trace(job, [*paths, *failed[0]], failed[HANG_S], folder)
         found.suites.append(suite)
-        inputs, failing = len(suite.inputs), len(suite.inputs.difference(paths))
+        inputs, failing = len(suite.inputs), len(suite.failing.difference(paths))
         notes, late, unit = suite.notes, suite.late, "test"
     elif job.usual_engine.cover is None:
         found.traces.append(folder)
         of_corpus = line_coverage.trace(job, paths, folder, always_loads=True)
         of_crashes = line_coverage.trace_crashes(job, store, crashes, folder)
-        inputs, failing, notes = of_corpus.done + of_crashes.done, of_crashes.done, ()
+        inputs, failing, notes = of_corpus.done + of_crashes.done, of_crashes.failing, ()
         late = of_corpus.late + of_crashes.late
         found.lost += of_corpus.lost + of_crashes.lost
     else:

@@ -4,7 +4,7 @@ reaches.
 The arguments are a specification file, whose `inputs` are paths, and the coverage data file to
 write. Two more are optional: the CPU seconds for each input, or 0 for the check's own limit, and a
 file for `arc_log`, which then measures the inputs in place of coverage.py.
-Exceptions are ignored, and an input that hangs is interrupted.
+Exceptions are only counted, and an input that hangs is interrupted.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ SERVER_ARCS: Final = "-server-arcs"
 
 
 def main(arguments: list[str]) -> int:
-    """Trace the job, and answer how many inputs ran, or why none did."""
+    """Trace the job, and answer how many inputs ran and failed, or why none did."""
     import coverage
 
     concurrency = None
@@ -79,7 +79,7 @@ def main(arguments: list[str]) -> int:
             arc_log.start(pathlib.Path(arguments[3]), _finish(tracer))
         elif coverage.Coverage.current() is tracer:
             tracer.switch_context(INPUTS)
-        result: dict[str, object] | FarmError = {"inputs": _run(spec, loaded, limit_s)}
+        result: dict[str, object] | FarmError = _run(spec, loaded, limit_s)
     except FarmError as error:
         result = error
     else:
@@ -99,8 +99,8 @@ def _finish(tracer: Coverage) -> set[str]:
     return tracer.get_data().measured_files()
 
 
-def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
-    """Run the inputs until the deadline, but at least one, and return their number."""
+def _run(spec: Spec, loaded: Loaded, limit_s: float) -> dict[str, object]:
+    """Run the inputs until the deadline, but at least one, and count all and the failing ones."""
     folder = pathlib.Path(spec.folder)
     confinement.begin_executing(spec, folder)
     stored_inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
@@ -111,7 +111,7 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
     ]
     memory = last_input.create(folder, max((len(data) for _, data in inputs), default=0))
     limits.limit_unwatched_memory(loaded.check.memory_mib)
-    begun = set[int]()
+    begun, failing = set[int](), set[int]()
     with (folder / POSITION).open("wb") as position:
         for number, data in inputs:
             if begun and number not in begun and now_s() >= spec.deadline_s:
@@ -119,16 +119,19 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
             begun.add(number)
             last_input.write(memory, data)
             os.pwrite(position.fileno(), b"%12d" % number, 0)
-            _execute(loaded, data, limit_s or 3 * loaded.check.timeout_s)
+            if not _passes(loaded, data, limit_s or 3 * loaded.check.timeout_s):
+                failing.add(number)
     limits.lift_memory_limit()
     (folder / POSITION).unlink()
-    return len(begun)
+    return {"inputs": len(begun), "failing": len(failing)}
 
 
-def _execute(loaded: Loaded, data: bytes, limit_s: float) -> None:
+def _passes(loaded: Loaded, data: bytes, limit_s: float) -> bool:
     # A failing input still counts towards coverage.
     with contextlib.suppress(BaseException), time_limit.for_one_case(limit_s):
         loaded.run(data, loaded.adapter)
+        return True
+    return False
 
 
 if __name__ == "__main__":

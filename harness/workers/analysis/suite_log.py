@@ -37,6 +37,8 @@ class SuiteEvent(enum.StrEnum):
     """A test, and the name of a part of it that has begun."""
     INPUT = "input"
     """A test, and the index of a stored input that has begun."""
+    PASSED = "passed"
+    """A test, and the index of a stored input that has ended without a failure."""
     GENERATED = "generated"
     """A test, and whether it has discarded the test case that was generated."""
     HUNG = "hung"

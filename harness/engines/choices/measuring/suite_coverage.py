@@ -213,7 +213,8 @@ class _Tests:
             if self._is_late(test):
                 break
             self._log.add(SuiteEvent.INPUT, test, index)
-            self._attempt(functools.partial(self._replays.replay, call, choices, None), limit_s)
+            if self._attempt(functools.partial(self._replays.replay, call, choices, None), limit_s):
+                self._log.add(SuiteEvent.PASSED, test, index)
 
     def _is_late(self, test: str) -> bool:
         """Return whether the deadline has passed, and if so, log that the test has work left."""
@@ -235,9 +236,12 @@ class _Tests:
         self._case_limit.close()
         self._case_limit.enter_context(time_limit.for_one_case(limit_s))
 
-    def _attempt(self, run: Callable[[], object], limit_s: float) -> None:
+    def _attempt(self, run: Callable[[], object], limit_s: float) -> bool:
+        has_passed = False
         with contextlib.suppress(BaseException):  # a failing test case counts towards coverage
             self._before_case(limit_s)
             run()
+            has_passed = True
         self._case_limit.close()
         self._tracer.start()
+        return has_passed
