@@ -243,6 +243,7 @@ def of(occurrence: Occurrence) -> Crash:
         provenance=occurrence.provenance,
         packages=occurrence.packages,
         needs=occurrence.needs,
+        digests=occurrence.digests,
     )
     crash = Crash(
         id=occurrence.stored_id,

@@ -71,6 +71,8 @@ def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
             conditions[key] = {"packages": packages and plain(packages), "needs": needs}
         if searched := record.pop("searched"):
             conditions.setdefault(key, {})["searched"] = searched
+        if digests := record.pop("digests"):
+            conditions.setdefault(key, {})["digests"] = plain(digests)
     tables = {"trials": records, "provenance": provenance}
     return tables | {"conditions": conditions} if conditions else tables
 

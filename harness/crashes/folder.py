@@ -36,6 +36,7 @@ from fuzzfarm.harness.crashes.crash import (
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.facts import Gap, Return, Widening
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, Files, InMemory, OnDisk
+from fuzzfarm.harness.crashes.lifecycle import Digests
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
 from fuzzfarm.harness.support.home import Home, write_atomic
@@ -278,8 +279,13 @@ def _trials(record: dict[str, Any]) -> dict[str, Trial]:
             packages=packages.from_record(conditions.get("packages")),
             needs=None if needed is None else needs.from_records(needed),
             searched=_number(conditions.get("searched", 0)),
+            digests=_digests(conditions.get("digests")),
         )
     return trials
+
+
+def _digests(record: dict[str, Any] | None) -> Digests | None:
+    return None if record is None else Digests(str(record["test"]), _texts(record["code"]))
 
 
 def _gap(record: dict[str, Any] | None) -> Gap | None:

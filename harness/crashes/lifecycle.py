@@ -35,6 +35,15 @@ RELEASED = "+"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Digests:
+    """The digests of the two sides of a job; see `jobs.code_and_test`."""
+
+    test: str
+    code: tuple[str, ...]
+    """One digest for each part of the code under test that no released version identifies."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Trial:
     """A reproduction attempt at `time_s` (Unix seconds), in which `failed` of `tries` replays
     failed.
@@ -58,6 +67,8 @@ class Trial:
     """The detectors and limits that showed the failure, or None if they were not recorded."""
     searched: int = 0
     """The number of executions in which a search from the witnesses has not found the crash."""
+    digests: Digests | None = None
+    """The test and the code under test, or None if they were not recorded separately."""
 
     @property
     def key(self) -> str:
@@ -156,6 +167,23 @@ def _differ(one: Trial, other: Trial) -> bool:
     if one.packages and one.version and not one.source:
         return False  # the same release ran with the same dependencies
     return not one.source or one.source != other.source
+
+
+def only_test_differs(passed: Trial, trials: Iterable[Trial]) -> bool:
+    """Return whether an attempt ran the code of a failed one, but another test.
+
+    Code that the edited test imports in addition is no change of the code that has failed.
+    """
+    now, installed = passed.digests, passed.packages
+    for failed in (trial for trial in trials if trial.failed):
+        then = failed.digests
+        if now is None or then is None or now.test == then.test:
+            continue
+        is_other_release = not is_local(passed.source) and passed.version != failed.version
+        is_upgraded = installed and installed.differ_from(failed.packages, failed.time_s)
+        if not (is_other_release or is_upgraded) and set(then.code) <= set(now.code):
+            return True
+    return False
 
 
 def is_local(source: str) -> bool:

@@ -6,6 +6,7 @@ import dataclasses
 import hashlib
 import pathlib
 
+from fuzzfarm.harness.crashes.lifecycle import Digests
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.crashes.packages import Packages
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
@@ -51,6 +52,7 @@ class Occurrence:
     provenance: Provenance = UNKNOWN
     packages: Packages | None = None
     needs: tuple[Need, ...] | None = None
+    digests: Digests | None = None
     """See `Trial`."""
     owner: str = ""
     setting: tuple[str, ...] = ()

@@ -12,7 +12,7 @@ import os
 import pathlib
 import re
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.source_digest import DIGITS, package_data
@@ -30,19 +30,23 @@ _WORD: Final = re.compile(r"[\w./+-]+")
 
 
 @functools.cache
-def digest(entry: ServerSettings) -> str:
+def digest(entry: ServerSettings, without: tuple[pathlib.Path, ...] = ()) -> str:
     """Return a digest of a server's settings, its program and the files that its command names.
 
     If the command runs no binary of the project, as with `python -m` or `cargo run`, the project's
-    sources and the data of its Python packages count as well.
+    sources and the data of its Python packages count as well. `without` has the real paths of
+    sources to leave out.
     """
     project = pathlib.Path(entry.project)
     files = _named_files(entry, project)
     if not any(_is_built(file, project) for file in files):
-        files += itertools.islice(_sources(project), MOST_FILES)
-        files += package_data(project)[:MOST_FILES]
+        more = (
+            *itertools.islice(_sources(project), MOST_FILES),
+            *package_data(project)[:MOST_FILES],
+        )
+        files += (file for file in more if not without or file.resolve() not in without)
     settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
-    return _of_files(" ".join((settings, *entry.setup)), files)
+    return of_contents(" ".join((settings, *entry.setup)), files)
 
 
 @functools.cache
@@ -51,13 +55,19 @@ def program_digest(program: ProgramSettings) -> str:
 
     The sources always count, because a fix may lie in a shared library or in a script.
     """
+    return of_contents(json.dumps([program.command, program.build]), program_files(program))
+
+
+def program_files(program: ProgramSettings) -> list[pathlib.Path]:
+    """Return the files that a program's command names, and the project's sources."""
     project = pathlib.Path(program.project)
     files = _named_files(ServerSettings(program.name, command=program.command), project)
     files += itertools.islice(_sources(project, _OF_PROGRAMS), MOST_FILES)
-    return _of_files(json.dumps([program.command, program.build]), files)
+    return files
 
 
-def _of_files(settings: str, files: list[pathlib.Path]) -> str:
+def of_contents(settings: str, files: Iterable[pathlib.Path]) -> str:
+    """Return a digest of a text and of the contents of the readable files."""
     whole = hashlib.sha256(settings.encode())
     for file in dict.fromkeys(files):
         with contextlib.suppress(OSError), file.open("rb") as content:
@@ -65,7 +75,7 @@ def _of_files(settings: str, files: list[pathlib.Path]) -> str:
     return whole.hexdigest()[:DIGITS]
 
 
-def cluster_digest(entry: ClusterSettings) -> str:
+def cluster_digest(entry: ClusterSettings, without: tuple[pathlib.Path, ...] = ()) -> str:
     """Return a digest of a cluster's settings and of the programs that its nodes run."""
     # The project's path differs between checkouts of the same code.
     settings = {"settings": dataclasses.asdict(dataclasses.replace(entry, project=""))}
@@ -76,7 +86,8 @@ def cluster_digest(entry: ClusterSettings) -> str:
             project=entry.project,
             command=(*entry.command, *(shutil.which(it) or it for it in entry.sidecar)),
             files=settings,
-        )
+        ),
+        without,
     )
 
 

@@ -43,13 +43,21 @@ def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ..
     edited since. If no module is found, the digest covers all code in the folder from which the
     package was installed.
     """
+    return of_files(paths_of(package, modules, folders))
+
+
+@functools.cache
+def paths_of(
+    package: str | None, modules: tuple[str, ...], folders: tuple[str, ...]
+) -> Sequence[pathlib.Path]:
+    """Return the files and folders that `digest` covers."""
     folder = None if package is None else installed_from(package)
     if package is not None and folder is None:
-        return of_files(_edited_files(package))
+        return _edited_files(package)
     own = [] if folder is None else [folder, folder / "src"]
     roots = [*own, *map(pathlib.Path, (*folders, *sys.path))]
     found = [path for name in modules for path in _module(name, roots)] or own[:1]
-    return of_files(_with_local_imports(found, roots))
+    return _with_local_imports(found, roots)
 
 
 def _edited_files(package: str) -> list[pathlib.Path]:
@@ -117,11 +125,16 @@ def of_files(paths: Sequence[pathlib.Path]) -> str:
     """
     whole, count = hashlib.sha256(), 0
     for path in paths:
-        for file in sorted((*_files(path), *package_data(path))):
+        for file in files_in(path):
             content = hashlib.sha256(file.read_bytes()).hexdigest()
             whole.update(f"{file.relative_to(path.parent)} {content}\n".encode())
             count += 1
     return whole.hexdigest()[:DIGITS] if count else ""
+
+
+def files_in(path: pathlib.Path) -> list[pathlib.Path]:
+    """Return a file itself, or the code and the package data below a folder."""
+    return sorted((*_files(path), *package_data(path)))
 
 
 def package_data(path: pathlib.Path) -> list[pathlib.Path]:

@@ -17,7 +17,7 @@ from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import former, twelfth
-from fuzzfarm.harness.jobs import replay_conditions
+from fuzzfarm.harness.jobs import code_and_test, replay_conditions
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
@@ -169,6 +169,7 @@ def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float)
         provenance=provenance.current(),
         packages=job.packages,
         needs=replay_conditions.needs_of(job, failure),
+        digests=code_and_test.digests_of(job, failure),
     )
     return attribution.attributed(seen, selected.found)
 
@@ -179,7 +180,10 @@ def trial(
     """Return the record of replays that have just run on this job's code."""
     needs = None if failure is None else replay_conditions.needs_of(job, failure)
     circumstances = (job.source, provenance.current(), job.packages, needs)
-    return Trial(job.subject_version, time.time(), failed, tries, reason, *circumstances)
+    digests = code_and_test.digests_of(job, failure if failed else None)
+    return Trial(
+        job.subject_version, time.time(), failed, tries, reason, *circumstances, digests=digests
+    )
 
 
 def as_configured(selection: str) -> str:

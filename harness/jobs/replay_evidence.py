@@ -1,6 +1,7 @@
 """Decides whether a replay is evidence that a crash is fixed.
 
-It is if the same test ran, the detector that saw the crash was active, and the input passed.
+It is if the same test ran, the detector that saw the crash was active, and the input passed, unless
+an edit of the test alone has made it pass.
 `runs.fix_check` then tries the other witnesses, and a search.
 """
 
@@ -16,6 +17,7 @@ from fuzzfarm.harness.crashes import input_records, regressions, subject_identit
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.crashes.facts import Gap
+from fuzzfarm.harness.crashes.lifecycle import only_test_differs
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
@@ -91,6 +93,7 @@ def gap_in(
         replay_conditions.unmet(job, needs)
         or replay_reach.why_avoided(job, outcome.caveats, needs)
         or _why_unread(outcome, needs)
+        or _why_unchanged(job, crash)
     )
     return gap(reason) if reason else None
 
@@ -180,6 +183,16 @@ def gap(reason: str, *, is_allowed: bool = False) -> Gap:
 def record_gap(home: Home, crash: Crash, found: Gap) -> Crash:
     """Store why a crash is not fixed, and return the updated crash."""
     return crashes.add(home, crash.id, lambda known: dataclasses.replace(known, last_gap=found))
+
+
+def _why_unchanged(job: Job, crash: Crash | None) -> str:
+    """Return why the pass of a crash's input shows no change of the code under test, or else ""."""
+    if crash is None or not only_test_differs(replay_cases.trial(job, 0, 1), crash.trials.values()):
+        return ""
+    return (
+        "only the test, its harness, adapter or kit has changed, and not the code under test: fix "
+        f"the code, or if the test was wrong, run `triage dismiss {crash.id}`"
+    )
 
 
 def _why_unread(outcome: ReplayOutcome, needs: Sequence[Need]) -> str:

@@ -23,6 +23,7 @@ from fuzzfarm.harness.distributed.results.parcel import ELSEWHERE, CrashNews
 from fuzzfarm.harness.distributed.results.paths import Translator
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masking_note import Masking
+from fuzzfarm.harness.jobs import code_and_test
 from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import Plan
@@ -115,7 +116,7 @@ class Crashes:
         for run, count in counts.items():
             key = (node, f"{news.id[:40]} {run}")
             entry.counts[key] = max(count, entry.counts.get(key, 0))
-        crash = self._with_facts(entry, crash, trials)
+        crash = self._with_facts(entry, crash, [self._with_digests(crash, it) for it in trials])
         if counts:
             crash = self._with_jobs(entry, crash, news.facts)
         before = entry.crash
@@ -131,6 +132,14 @@ class Crashes:
             entry.files = None
         if news.files and news.files["input"] == entry.crash.data:
             entry.holders.add(node)
+
+    def _with_digests(self, crash: Crash, trial: Trial) -> Trial:
+        """Return a node's trial with the digests of the project, if the node ran the same code."""
+        job = self._jobs.get(crash.example.selection)
+        if job is None or job.source != trial.source:
+            return trial
+        digests = code_and_test.digests_of(job, crash.example.failure)
+        return dataclasses.replace(trial, digests=digests)
 
     def flush(self) -> None:
         """Store the counts of occurrences that have changed since the last call."""
