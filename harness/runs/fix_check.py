@@ -1,10 +1,11 @@
 """Decides whether a crash is fixed, once its examples have stopped showing it.
 
 It is if its other witnesses do not show it either, and a short search from them does not find it.
+The input of a stack overflow, a hang or excessive memory is also enlarged.
 Runs, `triage verify` and `triage minimize` all ask this module.
 
 A bug can still pass for fixed if its failure needs a variable or a service that the replay lacks,
-if a harness returns early or catches the exception, or if a server fails without logging it.
+if an edit of the test hides it while the code changes too, or if a server fails without logging it.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import collections
 import contextlib
 import dataclasses
 import math
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
@@ -22,12 +24,12 @@ from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.jobs import bare_inputs, replay_cases, replay_evidence, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.runs import fix_search
+from fuzzfarm.harness.runs import fix_enlargement, fix_search
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
@@ -45,6 +47,8 @@ class Effort(NamedTuple):
 
 
 USUAL_EFFORT: Final = Effort()
+LATE_ENLARGEMENT_S: Final = 5 * fix_search.LEAST_S
+"""The time for enlarging an input if the budget of its run is used up."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -94,7 +98,9 @@ def check(home: Home, job: Job, unshown: Sequence[Unshown], effort: Effort) -> l
     ]
     for each in candidates:
         each.obstacle = effort.reason or fix_search.obstacle(job, each.crash)
-    if searchable := [each for each in candidates if not each.obstacle]:
+        if not each.obstacle and fix_enlargement.exceeds_a_limit(each.crash.example.failure):
+            _enlarge(home, job, each, effort)
+    if searchable := [it for it in candidates if not (it.obstacle or it.failed or it.gap)]:
         _search(home, job, searchable, effort)
     for each in checks:
         each.crash = _stored(home, job, each)
@@ -166,6 +172,20 @@ def _replay(
         is_sample = any(sample.data == data for sample in crash.other_samples)
         if is_sample or (failed and failed.may_hide(home, crash)):
             found.gap = found.gap or gap
+
+
+def _enlarge(home: Home, job: Job, found: FixCheck, effort: Effort) -> None:
+    """Replay larger forms of the example, and note one that exceeds the same limit."""
+    crash = found.crash
+    now_s = time.monotonic()
+    end_s = now_s + (fix_search.LIMIT_S if now_s < effort.end_s else LATE_ENLARGEMENT_S)
+    with replay_cases.replaying(home, job) as replayer:
+        for failed in fix_enlargement.failures(job, crash, replayer, end_s):
+            if failed.shows(home, crash):
+                found.failed, found.gap = failed, None
+                return
+            if failed.may_hide(home, crash):
+                found.gap = replay_evidence.gap_in(ReplayOutcome(failed.failure), job, None)
 
 
 def _search(home: Home, job: Job, checks: Sequence[FixCheck], effort: Effort) -> None:

@@ -1,0 +1,159 @@
+"""Enlarges the input of a stack overflow, a hang or excessive memory, in case a limit only moved.
+
+A smaller stack frame or a faster loop lets the stored input pass, but not one that is a few times
+as large. The repeated parts of the stored bytes are doubled again and again, which keeps the
+formats of most engines intact, and so is the whole input.
+"""
+
+from __future__ import annotations
+
+import re
+import statistics
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.native.report import STACK_OVERFLOW
+from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.support import signals
+from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+
+MOST_TIMES: Final = 256
+"""The largest factor by which an input grows."""
+OVERSIZE: Final = 16
+"""The factor by which the input of a stack overflow may grow in spite of the usual size limit."""
+MOST_BYTES: Final = 32 << 20
+SHRINKING: Final = 16
+"""The factor by which the input is smaller whose time shows whether a hang is linear."""
+_RUN: Final = re.compile(rb"(.{1,32}?)\1{7,}", re.DOTALL)
+_BRACKETS: Final = (b"()", b"[]", b"{}", b"<>")
+
+Pattern = Callable[[float], bytes]
+"""A function that returns an input at about a multiple of its size."""
+
+
+class _Run(NamedTuple):
+    start: int
+    unit: bytes
+    times: int
+
+
+def exceeds_a_limit(failure: Failure) -> bool:
+    """Return whether a failure is a stack overflow, a hang or excessive memory."""
+    return failure.kind in ("hang", "memory") or _is_overflow(failure)
+
+
+def _is_overflow(failure: Failure) -> bool:
+    return any(link.type in ("RecursionError", STACK_OVERFLOW) for link in links(failure))
+
+
+def patterns(data: bytes) -> list[Pattern]:
+    """Return the ways to enlarge an input, the most promising first.
+
+    >>> [pattern(2) for pattern in patterns(b"a=" + b"(" * 8)]
+    [b'a=((((((((((((((((', b'a=((((((((a=((((((((']
+    """
+    runs = [
+        _Run(found.start(), found[1], len(found[0]) // len(found[1]))
+        for found in _RUN.finditer(data)
+    ]
+    found = [_with_longer(data, runs)] if runs else []
+    if len(runs) > 1:  # the others may belong to a header
+        found.append(_with_longer(data, [max(runs, key=lambda run: run.times * len(run.unit))]))
+    elif not runs and (nesting := _nested(data)):
+        found.append(nesting)
+    return [*found, _repeated(b"", data, b"")] if data else []
+
+
+def _with_longer(data: bytes, runs: Sequence[_Run]) -> Pattern:
+    """Return the pattern that scales all runs alike, so that brackets stay balanced."""
+
+    def pattern(factor: float) -> bytes:
+        parts, end = [], 0
+        for start, unit, times in runs:
+            parts += (data[end:start], unit * max(int(times * factor), 1))
+            end = start + times * len(unit)
+        return b"".join((*parts, data[end:]))
+
+    return pattern
+
+
+def _nested(data: bytes) -> Pattern | None:
+    """Return the pattern that repeats the content of the outermost quotes or brackets."""
+    for opening, closing in (b'""', b"''", *_BRACKETS):
+        start, end = data.find(opening) + 1, data.rfind(closing)
+        if 0 < start < end:
+            return _repeated(data[:start], data[start:end], data[end:])
+    return None
+
+
+def _repeated(head: bytes, part: bytes, tail: bytes) -> Pattern:
+    def pattern(factor: float) -> bytes:
+        scaled = part * int(factor) if factor >= 1 else part[: int(len(part) * factor)]
+        return head + scaled + tail
+
+    return pattern
+
+
+def failures(job: Job, crash: Crash, replayer: Replayer, end_s: float) -> Iterator[FailedInput]:
+    """Yield the first failure of each way to enlarge the crash's example.
+
+    No replay begins after the monotonic time `end_s`.
+    """
+    *earlier, data = input_sequences.split(crash.data)
+    limit_bytes = _limit_bytes(job, crash)
+    for pattern in patterns(data):
+        for factor in _factors(pattern, limit_bytes):
+            if signals.received() or time.monotonic() > end_s:
+                return
+            enlarged = input_sequences.joined([*earlier, pattern(factor)])
+            outcome = replayer.attempt(enlarged)
+            if outcome.refused is not None:
+                break
+            if outcome.failure is None:
+                continue
+            if outcome.failure.kind != "hang" or _is_superlinear(job, replayer, pattern, factor):
+                yield FailedInput(job, enlarged, outcome.failure)
+            break
+
+
+def _limit_bytes(job: Job, crash: Crash) -> int:
+    """Return the size up to which the code has to handle its inputs."""
+    if stated := (CommonSettings.of_subject(job.selected.subject).flags or {}).get("max_len"):
+        return stated
+    usual = job.selected.check.max_size_bytes
+    # Any code needs more time and memory for a huge input, but a limit on the depth always holds.
+    if _is_overflow(crash.example.failure):
+        return max(usual, min(OVERSIZE * len(crash.data), MOST_BYTES))
+    return usual
+
+
+def _factors(pattern: Pattern, limit_bytes: int) -> Iterator[float]:
+    """Yield doubling factors, and last the one at which the input reaches the limit."""
+    size_bytes = len(pattern(1))
+    most = min(1 + (limit_bytes - size_bytes) / (len(pattern(2)) - size_bytes), MOST_TIMES)
+    factor = 1.0
+    while factor < most:
+        factor = min(2 * factor, most)
+        yield factor
+
+
+def _is_superlinear(job: Job, replayer: Replayer, pattern: Pattern, factor: float) -> bool:
+    """Return whether a fraction of a hanging input is too fast for the size to explain the hang."""
+
+    def times_s(data: bytes) -> Iterator[float]:
+        for _ in range(3):
+            began_s = time.monotonic()
+            replayer.attempt(data)
+            yield time.monotonic() - began_s
+
+    # A busy machine can only make the smaller input look slower, which excuses the hang.
+    start_s = min(times_s(pattern(0)))
+    work_s = statistics.median(times_s(pattern(factor / SHRINKING))) - start_s
+    return work_s * SHRINKING < job.selected.check.timeout_s / 2
