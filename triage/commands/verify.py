@@ -19,13 +19,15 @@ from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
 from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.harness.support.home import Home, default_root, open_home
-from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
+from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.verification import Verified, verify
 
+_FAILING: Final = "failing"
 _REGRESSED: Final = "regressed"
 _OPEN: Final = "open"
 
@@ -51,10 +53,10 @@ _OPEN: Final = "open"
 )
 @click.option(
     "--fail-on",
-    type=click.Choice([_REGRESSED, _OPEN]),
-    default=_REGRESSED,
+    type=click.Choice([_FAILING, _OPEN, _REGRESSED]),
+    default=_FAILING,
     show_default=True,
-    help="Exit with code 1 for these crashes. With `open`, only a fix gives code 0.",
+    help="Exit with code 1 for these crashes. `open` adds accepted and flaky ones.",
 )
 @click.option(
     "--home",
@@ -71,17 +73,17 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
 
     \b
     Examples:
-      triage verify crash-123                 # check a fix
-      triage verify crash-123 --fail-on open  # fail until it is fixed
-      triage verify --all                     # replay every stored crash
+      triage verify crash-123                  # check a fix
+      triage verify --all                      # replay every stored crash
+      triage verify --all --fail-on regressed  # fail only if a fixed crash is back
 
     Each crash runs on the version in which it was found, and also on the installed version if that
     differs. Its state becomes confirmed, flaky (with the suspected reason), fixed, regressed or
-    allowed. It is fixed only if its stored inputs pass, and a short search from them finds no
-    other.
+    allowed. It is fixed only if the code under test has changed, its stored inputs pass, and a
+    short search from them finds no other.
 
-    Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict. With
-    --fail-on open, it exits with code 1 while any of the crashes still fails or is flaky.
+    Exits with code 1 while a crash still fails and is not accepted, and with code 3 if a replay
+    gave no verdict. A flaky crash fails the command only if some replay has ever shown it.
     """
     times = given["times"]
     on = given["on"]
@@ -98,7 +100,7 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
         else [crashes.load(store, item) for item in crash_ids]
     )
     code = 0
-    still_fails: dict[str, bool] = {}
+    fails: dict[str, bool] = {}
     for crash in progress.tracked("verifying", chosen, "crashes"):
         for selection in [on] if on else _selections(crash):
             try:
@@ -108,18 +110,29 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)
                 code = max(code, MissingError.exit_code)
                 _note_refusal(store, crash, refused, is_stored=not on, as_json=as_json)
-                still_fails[crash.id] = False
+                fails[crash.id] = False
                 continue
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
             # The installed version comes last and decides, because an old release never changes.
-            still_fails[crash.id] = done.still_fails
+            fails[crash.id] = _fails(done, given["fail_on"], store, registry)
             if done.is_untested or (done.gap and not (done.gap.is_allowed or done.others)):
                 code = max(code, MissingError.exit_code)
-            elif done.crash.state == "regressed":
+            elif done.crash.state == _REGRESSED and given["fail_on"] != _FAILING:
                 code = max(code, 1)
-    if given["fail_on"] == _OPEN and any(still_fails.values()):
-        return 1
-    return code or damaged_folders.exit_code()
+    return 1 if any(fails.values()) else code or damaged_folders.exit_code()
+
+
+def _fails(done: Verified, fail_on: str, home: Home, registry: Registry) -> bool:
+    """Return whether the crash, or one that its input causes instead, is of the kind `fail_on`."""
+    if fail_on == _REGRESSED or not done.still_fails:
+        return False
+    if fail_on == _OPEN:
+        return True
+    shown = [crashes.load(home, name) for name in done.others]
+    has_failed = any(trial.failed for trial in done.crash.trials.values())
+    if done.trial.failed or done.is_met_again or (has_failed and done.gap is None):
+        shown.append(done.crash)
+    return any(entry.accepted is None for entry in entries(shown, registry))
 
 
 def _effort(executions: int) -> Effort:
