@@ -6,6 +6,7 @@ import contextlib
 import functools
 import re
 import subprocess
+import time
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
@@ -30,7 +31,15 @@ from fuzzfarm.targets.toolkit.wire.resp_client import (
     Refusal,
     Talk,
 )
-from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
+from fuzzfarm.targets.toolkit.world.hang_detection import (
+    ASLEEP,
+    FROZEN,
+    LOOK_S,
+    SLEEPS,
+    Patience,
+    Undecided,
+    disturbed,
+)
 from fuzzfarm.targets.toolkit.world.process import KILLED, listens
 
 if TYPE_CHECKING:
@@ -149,7 +158,7 @@ class Private(NumberedConnections):
             self.flush()
         except (Closed, Hung) as error:
             try:
-                what, answer = self.examine()
+                what, answer = self.examine_after(error)
                 if not what and isinstance(error, Hung):
                     raise Undecided(LATE, SLOW) from None
             except Undecided as nothing:
@@ -189,6 +198,17 @@ class Private(NumberedConnections):
             raise disturbed("killed") from None
         return self.described(failure, what)
 
+    def examine_after(self, error: Exception) -> tuple[str, str]:
+        """Return the result of `examine`, or else a hang if a command will never get its reply.
+
+        A server may hold the lock of one key for ever, and still answer other commands.
+        """
+        is_stuck = isinstance(error, Hung) and self.is_users and _ignores_request(self.pid)
+        what, answer = self.examine()
+        if what or not is_stuck:
+            return what, answer
+        return self.described(self.halt(), "never answers a command")
+
     def described(self, failure: ServerFailure, what: str) -> tuple[str, str]:
         """Return the phrase for a failure in crash keys, and the server's last output lines.
 
@@ -220,6 +240,18 @@ class Private(NumberedConnections):
         self._address = None
         if self._server is not None:
             self._server.stop()
+
+
+def _ignores_request(pid: int | None) -> bool:
+    """Return whether a server whose reply is overdue sleeps, instead of waiting for a CPU."""
+    if pid is None:
+        return False
+    patience = Patience(pid)
+    for _ in range(ASLEEP):
+        if patience.look() == SLEEPS:
+            return True
+        time.sleep(LOOK_S / 10)
+    return False
 
 
 def reporting(server: object) -> contextlib.AbstractContextManager[None]:
@@ -254,7 +286,9 @@ def watching(*servers: CommandServer, step: str = "kv") -> Iterator[None]:
 def _loss(servers: Sequence[CommandServer], error: Exception, step: str) -> Exception:
     """Return the error for a missing reply, after examining the servers."""
     for server in servers:
-        what, answer = server.examine()
+        what, answer = (
+            server.examine_after(error) if isinstance(server, Private) else server.examine()
+        )
         if what:
             return at_step(violation(f"kv: the server {what}", answer), step)
     if isinstance(error, Hung):

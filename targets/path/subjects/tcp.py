@@ -13,7 +13,7 @@ from fuzzfarm.targets.path.inputs import mount_prefixes
 from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers import failures, liveness
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 
 T = TypeVar("T")
@@ -111,21 +111,24 @@ class LaunchedClient:
 
     def __init__(self, server: Server) -> None:
         self._server = server
-        self._timed_out = False
+        self._answers_probe: bool | None = None
 
     def ask(self, request: Request) -> Answer:
-        """Return the response. Raise ServerFailure if the request has killed the server."""
-        if self._timed_out and _outage(_send(self._server.address, PROBE, PROBE_S)):
-            self._server.examine(suspect=True)
-            self._server.stop()  # it hangs, so the next request gets a new one
-        answer = _send(self._server.address, request, TIMEOUT_S)
-        self._timed_out = answer.problem == untested_server.TIMED_OUT
-        if answer.problem and not self._timed_out:
+        """Return the response. Raise ServerFailure if the server has died or stopped answering."""
+        server = self._server
+        if self._answers_probe is None:
+            self._answers_probe = not _outage(_send(server.address, PROBE, PROBE_S))
+        answer = _send(server.address, request, TIMEOUT_S)
+        if answer.problem:
             # Servers also close connections on purpose, and waiting for a death each time is slow.
-            is_down = _send(self._server.address, PROBE, PROBE_S).status == 0
-            self._server.examine(suspect=is_down)
+            probed = _send(server.address, PROBE, PROBE_S)
+            has_timed_out = answer.problem == untested_server.TIMED_OUT
+            is_down = bool(_outage(probed)) if has_timed_out else probed.status == 0
+            server.examine(suspect=is_down)
+            if is_down and self._answers_probe:
+                server.give_up(failures.STOPPED)
             if is_down:
-                self._server.stop()
+                server.stop()
         return answer
 
     def guess_mounts(self) -> tuple[bytes, ...]:

@@ -16,6 +16,7 @@ from fuzzfarm.targets.toolkit.world.process import KILLED
 SHOWN_LINES: Final = 200
 HUNG: Final = "the server hangs"
 SILENT: Final = "the server goes idle without replying to a request"
+STOPPED: Final = "the server hangs, and answers no client"
 TOO_BIG: Final = "the server exceeded its memory limit"
 DIED: Final = "the server died"
 LOST_WORKER: Final = "a worker process of the server died"

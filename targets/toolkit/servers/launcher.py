@@ -111,8 +111,8 @@ class Server(abc.ABC):
         """Return the server's output during the current execution, for the report of a hang."""
         return ""
 
-    def give_up(self) -> None:  # noqa: B027 - only a server of our own can be restarted
-        """Handle an execution that the watchdog has interrupted while it waited for a reply."""
+    def give_up(self, summary: str) -> None:  # noqa: B027 - only our own can be restarted
+        """Handle a server that does not reply. `summary` names the failure."""
 
     def stop(self) -> None:  # noqa: B027 - a server at an address keeps running
         """Stop the server if the farm started it. The next use starts it again."""
@@ -134,7 +134,7 @@ class _Execution:
             self._server.examine()
         elif isinstance(error, Hang):
             self._server.examine(suspect=True)
-            self._server.give_up()
+            self._server.give_up(failures.SILENT)
         elif isinstance(error, Exception) and not isinstance(error, ServerFailure | Undecided):
             self._server.examine(suspect=True)  # a death explains whatever the check saw
 
@@ -213,12 +213,12 @@ class Launched(Server):
             self._executions = 0
             self.examine(suspect=observed.linger(seconds))
 
-    def give_up(self) -> None:
+    def give_up(self, summary: str) -> None:
         """Stop a server that does not reply, and raise ServerFailure."""
         if observed := self._observed():
             output = observed.output()
             self.stop()
-            raise ServerFailure(failures.SILENT, None, output)
+            raise ServerFailure(summary, None, output)
 
     def last_output(self) -> str:
         """Return the server's output during the current execution, for the report of a hang."""

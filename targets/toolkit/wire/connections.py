@@ -27,7 +27,7 @@ _QUIETLY_NOW: Final = int(socket.MSG_DONTWAIT | getattr(socket, "MSG_NOSIGNAL", 
 class Connection:
     """One client connection, with the bytes that it has sent and received."""
 
-    __slots__ = ("has_ended", "received", "sent", "size_bytes", "socket", "was_reset")
+    __slots__ = ("greetings", "has_ended", "received", "sent", "size_bytes", "socket", "was_reset")
 
     def __init__(self, connected: socket.socket) -> None:
         self.socket = connected
@@ -35,7 +35,14 @@ class Connection:
         self.received: list[bytes] = []
         self.size_bytes = 0
         """The number of bytes received."""
+        self.greetings = 0
+        """The number of items in `received` that came before the first request."""
         self.has_ended = self.was_reset = False
+
+    @property
+    def has_response(self) -> bool:
+        """Whether the server has closed the connection, or has sent more than a greeting."""
+        return self.has_ended or len(self.received) > self.greetings
 
     def send(self, data: bytes) -> None:
         """Send as much as the server accepts. A server may hang up on malformed input."""

@@ -19,9 +19,10 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers.failures import STOPPED, ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
-from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire import dialogs, probes
 from fuzzfarm.targets.toolkit.wire.activity import Activity
 from fuzzfarm.targets.toolkit.wire.connections import Connection, Dialer
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, PASSWORD, RECEIVE, SEND, Dialog
@@ -33,11 +34,14 @@ GREETING_S: Final = 0.1
 HELD_S: Final = 0.03
 """The seconds to wait for an idle server that usually closes a connection, but has not yet."""
 MOST_SILENT: Final = 30
-"""The number of exchanges in a row without any response after which a server is restarted."""
+"""The number of exchanges after which a server that has never responded is restarted, once.
+
+The very first input may have blocked it, before there was any probe that could show that.
+"""
 MOST_READS: Final = 64
 """The number of reads after the last message, beyond which the replies count as endless."""
 _REST_LOOKS: Final = 200
-_SILENT: Final = "the server neither replies nor closes connections: restart it"
+_SILENT: Final = "it neither replies nor closes connections"
 _REFUSING: Final = "the server does not accept connections: check its log and its limits"
 
 
@@ -68,7 +72,8 @@ class Player(Running):
         self._is_busy = False
         """Whether the server has replied to the last message, but may not have read all of it."""
         self._silent = 0
-        self._has_responded = False
+        self._probes = probes.Probes()
+        self._previous = self._current = b""
         self._encoded: tuple[bytes, Dialog] = (b"", ())
 
     @property
@@ -90,6 +95,7 @@ class Player(Running):
             dialog = self._encoded[1] if data is self._encoded[0] else _actions(data)
         except ValueError as error:
             raise FarmError(f"the input is not a message sequence: {error}") from None
+        self._previous, self._current = self._current, data
         exchange = Exchange()
         try:
             self._watch(dialog, exchange)
@@ -119,14 +125,19 @@ class Player(Running):
                 self._meet()
                 if self.server.coverage is not None:
                     self.server.coverage.begin()
-                self._exchange(dialog, exchange)
-        except Stuck:  # the launcher has waited longer, and found neither a hang nor a death
+                try:
+                    self._exchange(dialog, exchange)
+                except (Stuck, OSError):
+                    self.server.examine(suspect=True)
+                    self._require_answer()
+                    raise
+                self._notice_silence(exchange)
+        except Stuck:  # it has come to rest after all, and answers
             self.close()
             raise Undecided("restarts of a server that was busy for long") from None
-        except OSError:  # a command may have closed the port, or blocked the server
+        except OSError:  # it has refused a connection, but accepts others
             self.close()
             raise Undecided("connections that the server did not accept", _REFUSING) from None
-        self._notice_silence(exchange)
 
     def _meet(self) -> None:
         """Start the server if necessary, and find out how to wait for it."""
@@ -175,6 +186,7 @@ class Player(Running):
         exchange.connections.append(connection)
         if self._greets and self._waiter.readable(connection.socket, self._greetings):
             connection.receive()
+            connection.greetings = len(connection.received)
             self._waiter.settle()
         return connection
 
@@ -208,17 +220,34 @@ class Player(Running):
         connection.socket.close()
 
     def _notice_silence(self, exchange: Exchange) -> None:
-        """Restart a server that a command has put to sleep, or every later input would pass."""
-        if any(one.received or one.has_ended for one in exchange.connections):
-            self._silent, self._has_responded = 0, True
-        elif exchange.connections and self._has_responded:
-            self._silent += 1
-            if self._silent >= MOST_SILENT and self.server.pid is None:
-                remarks.untested(_SILENT)
-            elif self._silent >= MOST_SILENT:
-                remarks.remark("restarts of a server that stopped responding")
-                self._silent, self._has_responded = 0, False
-                self.close()
+        """Examine a server that has ignored a whole exchange, or every later input would pass."""
+        asking = [one for one in exchange.connections if any(one.sent)]
+        self._probes.learn(asking)
+        if not asking or any(one.has_response for one in asking):
+            return
+        if self._probes.requests:
+            self._require_answer()
+            return
+        self._silent += 1
+        if self._silent == MOST_SILENT and self.server.pid is not None:
+            self.close()
+
+    def _require_answer(self) -> None:
+        """Raise ServerFailure if the server has stopped answering, and stop it in that case."""
+        server = self.server
+        if not probes.are_answered(self._probes.requests, self._send_probe, server.pid):
+            server.examine(suspect=True)
+            server.give_up(STOPPED)
+            # A server at an address stays like that, so no replay could confirm a crash.
+            latest = self._previous + self._current
+            raise liveness.gone(f"the server at {server.settings.address}", _SILENT, latest)
+
+    def _send_probe(self, request: bytes) -> Connection:
+        connection = self._open(Exchange())
+        connection.send(request)
+        with contextlib.suppress(OSError):  # the server may have reset the connection
+            connection.socket.shutdown(socket.SHUT_WR)
+        return connection
 
 
 def _actions(data: bytes) -> Dialog:
