@@ -176,12 +176,14 @@ def only_test_differs(passed: Trial, trials: Iterable[Trial]) -> bool:
     """
     now, installed = passed.digests, passed.packages
     for failed in (trial for trial in trials if trial.failed):
-        then = failed.digests
-        if now is None or then is None or now.test == then.test:
-            continue
+        if now and (then := failed.digests):
+            is_edit = now.test != then.test and set(then.code) <= set(now.code)
+        else:
+            is_of_harness = all(it.source.startswith(RELEASED) for it in (passed, failed))
+            is_edit = is_of_harness and passed.source != failed.source
         is_other_release = not is_local(passed.source) and passed.version != failed.version
         is_upgraded = installed and installed.differ_from(failed.packages, failed.time_s)
-        if not (is_other_release or is_upgraded) and set(then.code) <= set(now.code):
+        if is_edit and not (is_other_release or is_upgraded):
             return True
     return False
 

@@ -7,6 +7,8 @@ formats of most engines intact, and so is the whole input.
 
 from __future__ import annotations
 
+import itertools
+import os
 import re
 import statistics
 import time
@@ -21,6 +23,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.support import signals
+from fuzzfarm.targets.support.platform import host, procfs
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
@@ -102,24 +105,30 @@ def _repeated(head: bytes, part: bytes, tail: bytes) -> Pattern:
 
 
 def failures(job: Job, crash: Crash, replayer: Replayer, end_s: float) -> Iterator[FailedInput]:
-    """Yield the first failure of each way to enlarge the crash's example.
-
-    No replay begins after the monotonic time `end_s`.
-    """
+    """Yield the failures of the crash's enlarged example, until the monotonic time `end_s`."""
     *earlier, data = input_sequences.split(crash.data)
-    limit_bytes = _limit_bytes(job, crash)
+
+    def failed_with(last: bytes) -> FailedInput | None:
+        enlarged = input_sequences.joined([*earlier, last])
+        failure = replayer.attempt(enlarged).failure
+        return failure and FailedInput(job, enlarged, failure)
+
     for pattern in patterns(data):
-        for factor in _factors(pattern, limit_bytes):
+        factors = _factors(pattern, _limit_bytes(job, crash))
+        for factor in factors:
             if signals.received() or time.monotonic() > end_s:
                 return
-            enlarged = input_sequences.joined([*earlier, pattern(factor)])
-            outcome = replayer.attempt(enlarged)
-            if outcome.refused is not None:
-                break
-            if outcome.failure is None:
+            began_s = _replays_cpu_s()
+            if (first := failed_with(pattern(factor))) is None:
                 continue
-            if outcome.failure.kind != "hang" or _is_superlinear(job, replayer, pattern, factor):
-                yield FailedInput(job, enlarged, outcome.failure)
+            # The wall clock is noisy on a busy machine, but alone measures code that sleeps.
+            has_computed = _replays_cpu_s() - began_s > job.selected.check.timeout_s / 2
+            clock = _replays_cpu_s if has_computed else time.monotonic
+            is_hang = first.failure.kind == "hang"
+            if not is_hang or _is_superlinear(job, replayer, pattern, factor, clock):
+                # The first one may be so close to the limit that it would make the crash flaky.
+                larger = (failed_with(pattern(it)) for it in itertools.islice(factors, 1))
+                yield from filter(None, (*larger, first))
             break
 
 
@@ -144,16 +153,22 @@ def _factors(pattern: Pattern, limit_bytes: int) -> Iterator[float]:
         yield factor
 
 
-def _is_superlinear(job: Job, replayer: Replayer, pattern: Pattern, factor: float) -> bool:
+def _replays_cpu_s() -> float:
+    """Return the CPU seconds that the descendants of this process have used, dead or alive."""
+    return sum(os.times()[2:4]) + procfs.cpu_s(host.descendants(os.getpid()), with_reaped=True)
+
+
+def _is_superlinear(
+    job: Job, replayer: Replayer, pattern: Pattern, factor: float, clock: Callable[[], float]
+) -> bool:
     """Return whether a fraction of a hanging input is too fast for the size to explain the hang."""
 
     def times_s(data: bytes) -> Iterator[float]:
         for _ in range(3):
-            began_s = time.monotonic()
+            began_s = clock()
             replayer.attempt(data)
-            yield time.monotonic() - began_s
+            yield clock() - began_s
 
-    # A busy machine can only make the smaller input look slower, which excuses the hang.
     start_s = min(times_s(pattern(0)))
     work_s = statistics.median(times_s(pattern(factor / SHRINKING))) - start_s
     return work_s * SHRINKING < job.selected.check.timeout_s / 2

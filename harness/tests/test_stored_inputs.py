@@ -65,11 +65,11 @@ def with_other_decisions(content, choices):
 @pytest.mark.nightly
 @pytest.mark.parametrize(("kit", "crash"), [("ranges", RANGES), ("quota", QUOTA)], ids=NARROWED)
 def test_a_converted_crash_fails_whatever_its_kit_generates(farm, kit, crash):
-    assert all(witness.meaning for witness in verified(farm, crash).witnesses)
+    assert all(witness.meaning for witness in verified(farm, crash, code=1).witnesses)
     assert farm.triage("keep", crash).code == 0
     shutil.copy(farm.home / "crashes" / crash / "input", farm.project / "copy")
     narrow(farm, kit)
-    assert verified(farm, crash).state == "confirmed"
+    assert verified(farm, crash, code=1).state == "confirmed"
     shutil.rmtree(farm.home)
     assert farm.fuzz("replay", "copy", kit).code == 1
     assert farm.fuzz("run", kit, *SHORT).code == 1
@@ -120,7 +120,7 @@ def test_a_converted_regression_input_guards_the_fix(farm):
 
 @pytest.mark.nightly
 def test_a_history_keeps_a_value_that_has_left_its_list(farm):
-    verified(farm, QUOTA)
+    verified(farm, QUOTA, code=1)
     kit = farm.project / "fuzz_targets" / "quota" / "__init__.py"
     programs.replace(kit, "[3, 8]", "[1000]")
     assert farm.fuzz("replay", QUOTA).code == 1
@@ -132,7 +132,7 @@ def test_a_history_keeps_a_value_that_has_left_its_list(farm):
 
 @pytest.mark.core
 def test_a_machine_replays_calls_whatever_its_choices_give(farm):
-    verified(farm, STORE)
+    verified(farm, STORE, code=1)
     content = (farm.home / "crashes" / STORE / "input").read_bytes()
     assert b"set('b', 'x', 2)\nwait(3.0)\nexpire('b', 1)\n" in content
     inputs = farm.project / "inputs"

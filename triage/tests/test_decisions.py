@@ -98,7 +98,7 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     home, number, _ = found(farm, hunted)
     done = farm.triage("verify", number.id, "--times", "4")
     code, out = done.code, done.stdout
-    assert (code, "confirmed: 4 of 4 replays failed" in out) == (0, True)
+    assert (code, "confirmed: 4 of 4 replays failed" in out) == (1, True)
     subject = farm.project / "examples" / "fragile" / "subject.py"
     broken = subject.read_text()
     assert "return int(data[1:])" in broken

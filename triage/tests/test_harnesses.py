@@ -115,7 +115,7 @@ def test_a_crash_is_fixed_only_while_its_harness_runs_and_passes(farm: Farm) -> 
         (Trial("0.5", 9, 0, 3, source="+b"), "confirmed"),
     ],
 )
-def test_a_released_package_is_fixed_by_a_newer_version_or_another_harness(
+def test_the_state_that_a_recorded_pass_on_a_released_package_gives(
     passed: Trial, expected: str
 ) -> None:
     trials = [Trial("1.0", 1, 3, 3, source="+a"), passed]

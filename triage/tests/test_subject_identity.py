@@ -267,4 +267,5 @@ def test_the_fix_of_a_renamed_function_or_harness_is_verified(tmp_path, source, 
     for text, state in ((source, "confirmed"), (source.replace("[0]", "[:1]"), "fixed")):
         commit(write(root, {"cells.py": text}), state)
         done = farm.triage("verify", crash, "--times", "1", "--executions", "0")
-        assert (done.code, farm.crashes[only_crash(farm)]["state"]) == (0, state), done
+        code = 0 if state == "fixed" else 1
+        assert (done.code, farm.crashes[only_crash(farm)]["state"]) == (code, state), done

@@ -124,7 +124,7 @@ def test_a_command_imports_the_code_of_its_workers_once(tmp_path):
 
     briefly = ("--executions", "20", "--jobs", "1")
     assert interpreters(farm.fuzz, "run", "pairs:second", *briefly) == (1, 2)
-    assert interpreters(farm.triage, "verify", *farm.crashes) == (0, 2)
+    assert interpreters(farm.triage, "verify", *farm.crashes) == (1, 2)
     (project / "pairs.py").write_text(f"{source}LIMIT = 1\n")
     gate = ("gate", "--base", "HEAD", "--home", str(tmp_path / "gate"), *briefly)
     # The base is asked about the crash at once, and about its further inputs at the end.

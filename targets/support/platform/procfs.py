@@ -98,9 +98,10 @@ def states(pids: Iterable[int], without: str = "") -> set[str]:
     }
 
 
-def cpu_s(pids: Iterable[int]) -> float:
-    """Return the user and system CPU seconds that these processes have used."""
-    return sum(int(ticks) for pid in pids for ticks in guardian.status(str(pid))[11:13]) / _TICKS
+def cpu_s(pids: Iterable[int], *, with_reaped: bool = False) -> float:
+    """Return the user and system CPU seconds of processes, optionally with their ended children."""
+    fields = slice(11, 15 if with_reaped else 13)
+    return sum(int(ticks) for pid in pids for ticks in guardian.status(str(pid))[fields]) / _TICKS
 
 
 def running_s(pid: int, thread: int) -> float:

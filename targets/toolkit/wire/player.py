@@ -222,8 +222,10 @@ class Player(Running):
     def _notice_silence(self, exchange: Exchange) -> None:
         """Examine a server that has ignored a whole exchange, or every later input would pass."""
         asking = [one for one in exchange.connections if any(one.sent)]
-        self._probes.learn(asking)
-        if not asking or any(one.has_response for one in asking):
+        answered = [one for one in asking if one.has_response]
+        for one in answered:
+            self._probes.learn(b"".join(one.sent), next(iter(one.received[one.greetings :]), b""))
+        if answered or not asking:
             return
         if self._probes.requests:
             self._require_answer()
@@ -235,19 +237,13 @@ class Player(Running):
     def _require_answer(self) -> None:
         """Raise ServerFailure if the server has stopped answering, and stop it in that case."""
         server = self.server
-        if not probes.are_answered(self._probes.requests, self._send_probe, server.pid):
+        connect = functools.partial(self._open, Exchange())
+        if not probes.are_answered(self._probes.requests, connect, server.pid):
             server.examine(suspect=True)
             server.give_up(STOPPED)
             # A server at an address stays like that, so no replay could confirm a crash.
             latest = self._previous + self._current
             raise liveness.gone(f"the server at {server.settings.address}", _SILENT, latest)
-
-    def _send_probe(self, request: bytes) -> Connection:
-        connection = self._open(Exchange())
-        connection.send(request)
-        with contextlib.suppress(OSError):  # the server may have reset the connection
-            connection.socket.shutdown(socket.SHUT_WR)
-        return connection
 
 
 def _actions(data: bytes) -> Dialog:

@@ -6,8 +6,10 @@ on purpose. The probes are requests that the server has answered before, each in
 
 from __future__ import annotations
 
+import contextlib
 import select
-from collections.abc import Callable, Iterable, Sequence
+import socket
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support import deadlines
@@ -25,9 +27,6 @@ A server at an address, whose waits are unknown, gets three times as long.
 _KEY_BYTES: Final = 4
 _MOST_TIMEOUTS: Final = 3
 
-Send = Callable[[bytes], Connection]
-"""A function that sends a request on a new connection, and closes the sending side."""
-
 
 class Probes:
     """The requests to which one server has responded."""
@@ -42,22 +41,18 @@ class Probes:
         replied = [request for reply, request in self._by_reply.items() if reply]
         return replied or [*self._by_reply.values()]
 
-    def learn(self, connections: Iterable[Connection]) -> None:
-        """Remember the requests of the connections on which the server has responded."""
-        for connection in connections:
-            if not connection.has_response:
-                continue
-            replies = connection.received[connection.greetings :]
-            key = replies[0][:_KEY_BYTES] if replies else b""
-            known = self._by_reply.get(key)
-            if known is None and len(self._by_reply) >= MOST_PROBES:
-                continue
-            size_bytes = sum(map(len, connection.sent))
-            if 0 < size_bytes < (len(known) if known else LONGEST_BYTES):
-                self._by_reply[key] = b"".join(connection.sent)
+    def learn(self, request: bytes, reply: bytes) -> None:
+        """Remember a request that got a reply, or else made the server close the connection."""
+        key = reply[:_KEY_BYTES]
+        known = self._by_reply.get(key)
+        has_room = known is not None or len(self._by_reply) < MOST_PROBES
+        if has_room and 0 < len(request) < (len(known) if known else LONGEST_BYTES):
+            self._by_reply[key] = request
 
 
-def are_answered(requests: Sequence[bytes], send: Send, pid: int | None) -> bool:
+def are_answered(
+    requests: Sequence[bytes], connect: Callable[[], Connection], pid: int | None
+) -> bool:
     """Return whether the server responds to any request within `PAUSE_S`.
 
     Without requests, it only has to accept a connection. Raise Undecided if it is frozen.
@@ -70,8 +65,10 @@ def are_answered(requests: Sequence[bytes], send: Send, pid: int | None) -> bool
         for _ in range(int(3 * PAUSE_S / LOOK_S)):
             try:
                 if waiting:
-                    opened.append(send(waiting[-1]))
-                    waiting.pop()
+                    opened.append(connect())
+                    opened[-1].send(waiting.pop())
+                    with contextlib.suppress(OSError):  # the server may have reset the connection
+                        opened[-1].socket.shutdown(socket.SHUT_WR)
             except ConnectionRefusedError:
                 pass
             except (TimeoutError, BlockingIOError):  # its backlog is full

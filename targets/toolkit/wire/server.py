@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import socket
 from collections.abc import Callable, Mapping, Sequence
@@ -11,10 +12,12 @@ from typing import Final
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, STOPPED, ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
+from fuzzfarm.targets.toolkit.wire import probes
+from fuzzfarm.targets.toolkit.wire.connections import Dialer
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import (
     FROZEN,
@@ -80,6 +83,8 @@ class Client:
     def __init__(self, port: int) -> None:
         self.sent = b""
         self.received = b""
+        self.has_ended = False
+        """Whether the server has closed the connection."""
         self._socket = socket.create_connection((HOST, port), CONNECT_S)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
@@ -114,6 +119,7 @@ class Client:
             except ConnectionError:
                 return False
             if not data:
+                self.has_ended = True
                 return True
             self.received += data
 
@@ -141,6 +147,7 @@ class Server:
 
     def __init__(self, command: Command, answers: Callable[[int], bool] = _accepts) -> None:
         self._server = _OfFunction(command, answers)
+        self._probes = probes.Probes()
 
     def play(self, data: bytes) -> list[Client]:
         """Send the message sequence `data` to the server, read all replies, and return the clients.
@@ -148,9 +155,9 @@ class Server:
         Each client has the bytes that it `sent` and `received`. Clients that the sequence closed,
         or that the server reset, are left out.
 
-        Raise Violation if the server crashes or keeps using CPU time without replying. Raise
-        FarmError if `data` is not a message sequence, and MissingError if the server does not
-        start.
+        Raise Violation if the server crashes, keeps using CPU time without replying, or stops
+        answering all clients. Raise FarmError if `data` is not a message sequence, and
+        MissingError if the server does not start.
         """
         try:
             dialog = read(data)
@@ -183,11 +190,25 @@ class Server:
         port, pid = server.address[1], server.pid
         try:
             with server.watch():
-                return _play(dialog, port, pid, clients)
+                finished = _play(dialog, port, pid, clients)
+                self._notice_silence(finished)
+                return finished
         except (Stuck, OSError) as error:  # the server is still running
             output = server.last_output()
             server.stop()
             raise loss(str(error) if isinstance(error, Stuck) else "", None, output) from None
+
+    def _notice_silence(self, clients: Sequence[Client]) -> None:
+        """Raise ServerFailure if the server has ignored all clients, and answers no other."""
+        answered = [client for client in clients if client.received or client.has_ended]
+        for client in answered:
+            self._probes.learn(client.sent, client.received)
+        if clients and not answered and (requests := self._probes.requests):
+            server = self._server
+            connect = functools.partial(Dialer().connect, server.address)
+            if not probes.are_answered(requests, connect, server.pid):
+                server.examine(suspect=True)
+                server.give_up(STOPPED)
 
 
 class _OfFunction(Launched):

@@ -179,7 +179,7 @@ def test_an_allowed_or_hidden_crash_is_not_fixed(tmp_path: pathlib.Path) -> None
     assert verify(farm, crash)[:2] == (0, "allowed")
     assert farm.triage("list").stdout.splitlines()[1].split()[:2] == [crash, "allowed"]
     settings.write_text("")
-    assert verify(farm, crash) == (0, "confirmed", "")
+    assert verify(farm, crash) == (1, "confirmed", "")
     edit(farm.project / "shop.py", "return text[0]", "text or 1 / 0\n    return text[0]")
     assert verify(farm, crash, "--on", "shop:size")[:2] == (3, "confirmed")
     _, state, reason = verify(farm, crash)

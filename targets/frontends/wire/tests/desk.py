@@ -12,11 +12,22 @@ import sys
 import threading
 
 HABITS = set(sys.argv[2:])
+LOCK = threading.Lock()
+DOORS = []
 
 
 def answer(line, state):
     word, _, rest = line.strip().partition(b" ")
-    if word == b"open":
+    with LOCK:
+        if word == b"nap" and "jams" in HABITS:
+            threading.Event().wait(0.5)
+    if word == b"jam" and "jams" in HABITS:
+        LOCK.acquire()
+    elif word == b"leave" and "jams" in HABITS:
+        DOORS[0].shutdown(socket.SHUT_RDWR)
+    elif word == b"wait" and "jams" in HABITS:
+        threading.Event().wait()
+    elif word == b"open":
         state.add("open")
     elif word == b"store" and "open" in state and len(rest) > 8:
         print("the drawer is full", flush=True)
@@ -55,5 +66,8 @@ def serve(client):
 
 if __name__ == "__main__":
     with socket.create_server(("127.0.0.1", int(sys.argv[1]))) as door:
-        while True:
-            threading.Thread(target=serve, args=(door.accept()[0],), daemon=True).start()
+        DOORS.append(door)
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=serve, args=(door.accept()[0],), daemon=True).start()
+        threading.Event().wait()

@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Message
 from fuzzfarm.targets.toolkit.wire.player import Player
+from fuzzfarm.targets.toolkit.wire.server import Server
 
 DESK = str(pathlib.Path(__file__).with_name("desk.py"))
 
@@ -73,3 +74,35 @@ def test_the_placeholder_is_sent_as_the_password(monkeypatch):
 def test_a_server_that_spins_hangs():
     with desk("spins") as player, pytest.raises(ServerFailure, match="hangs"):
         play(player, b"spin\n")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("line", [b"jam\n", b"leave\n"])
+def test_a_server_that_stops_answering_fails_and_is_restarted(line):
+    with desk("jams") as player:
+        play(player, line)
+        with pytest.raises(ServerFailure, match="answers no client"):
+            play(player, b"open\n")
+        assert replies(play(player, b"open\n")) == b"done open\n"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("line", [b"wait\n", b"nap\n"])
+def test_a_blocking_command_and_a_short_pause_are_no_failures(line):
+    with desk("jams") as player:
+        play(player, b"open\n")
+        pid = player.server.pid
+        assert not play(player, line).is_void
+        assert (replies(play(player, b"open\n")), player.server.pid) == (b"done open\n", pid)
+
+
+@pytest.mark.integration
+def test_the_server_of_a_users_check_must_keep_answering_too():
+    server = Server(lambda port: [sys.executable, "-S", DESK, str(port), "jams"])
+    try:
+        for line in (b"open\n", b"wait\n", b"jam\n"):
+            play(server, line)
+        with pytest.raises(ServerFailure, match="answers no client"):
+            play(server, b"open\n")
+    finally:
+        server.stop()
