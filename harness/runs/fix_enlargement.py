@@ -34,7 +34,7 @@ OVERSIZE: Final = 16
 MOST_BYTES: Final = 32 << 20
 SHRINKING: Final = 16
 """The factor by which the input is smaller whose time shows whether a hang is linear."""
-_RUN: Final = re.compile(rb"(.{1,32}?)\1{7,}", re.DOTALL)
+_RUN: Final = re.compile(rb"(.{1,32}?)\1{7,}+", re.DOTALL)
 _BRACKETS: Final = (b"()", b"[]", b"{}", b"<>")
 
 Pattern = Callable[[float], bytes]

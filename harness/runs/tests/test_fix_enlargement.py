@@ -73,9 +73,7 @@ package m
 
 import "runtime/debug"
 
-func init() { debug.SetMaxStack(1 << 20) }
-
-func Second(data []byte) { nest(data, 0) }
+func Second(data []byte) { debug.SetMaxStack(1 << 20); nest(data, 0) }
 
 func nest(data []byte, depth int) byte {
 	var name [4096]byte
@@ -104,7 +102,7 @@ CASES = {
         "./...",
         "m.go",
         GO,
-        b"(" * 600,
+        b'go test fuzz v1\n[]byte("%b")\n' % (b"(" * 600),
         ("4096", "256"),
         ("&& true", "&& depth < 100"),
     ),
@@ -139,4 +137,14 @@ def test_a_larger_input_shows_that_the_limit_has_only_moved(tmp_path, name):
 
     edit(farm.project / file, *fix)
     done = farm.triage(*verify)
+    assert (done.code, " fixed: " in done.stdout) == (0, True), done
+
+
+@pytest.mark.nightly
+def test_linear_time_is_a_fix_although_a_huge_input_would_exceed_the_limit(tmp_path):
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": SLOW, **AROUND["rows.py"]})
+    (tmp_path / "crash-1").write_bytes(b"a" * 20000)
+    farm.triage("import", str(tmp_path / "crash-1"), "--on", "fuzz_rows.py")
+    edit(farm.project / "rows.py", "** 2", "* 50")
+    done = farm.triage("verify", "--all", "--times", "1", "--executions", "1")
     assert (done.code, " fixed: " in done.stdout) == (0, True), done

@@ -1,9 +1,7 @@
 """A crash stays open if only its test has changed, in each way in."""
 
 import dataclasses
-import json
 import pathlib
-import subprocess
 from typing import NamedTuple
 
 import pytest
@@ -12,6 +10,7 @@ from fuzzfarm.harness.crashes.lifecycle import Digests, Trial, only_test_differs
 from fuzzfarm.harness.crashes.packages import Packages
 from fuzzfarm.harness.jobs.code_and_test import is_test_path
 from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import HARNESS, TEST, append, committed
+from fuzzfarm.harness.tests import programs
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import edit, require
 
 INSTALLED = Packages("here", "own", "shared", "1", 0.0)
@@ -108,6 +107,12 @@ func FuzzLast(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { Second(data) })
 }
 """
+FUZZ_MANIFEST = """\
+package = { name = "m-fuzz", version = "0.0.0", edition = "2021", metadata.cargo-fuzz = true }
+dependencies = { libfuzzer-sys = "0.4", m = { path = ".." } }
+bin = [{ name = "one", path = "one.rs" }]
+[workspace]
+"""
 WAYS = {
     "harness": Way(
         "fuzz_rows.py",
@@ -178,6 +183,18 @@ WAYS = {
         ("entry.c", "size > 1", "0"),
         "clang",
     ),
+    "cargo": Way(
+        "fuzz",
+        {
+            "Cargo.toml": '[package]\nname = "m"\nversion = "0.1.0"\nedition = "2021"\n',
+            "src/lib.rs": "pub fn second(data: &[u8]) -> u8 { data[1] }\n",
+            "fuzz/Cargo.toml": FUZZ_MANIFEST,
+            "fuzz/one.rs": "#![no_main]\nlibfuzzer_sys::fuzz_target!(|it: &[u8]| { m::second(it); });",
+        },
+        ("fuzz/one.rs", "second(it)", "second(&[it.len() as u8, 0])"),
+        ("src/lib.rs", "data[1]", "data.len() as u8"),
+        "cargo",
+    ),
     "go": Way(
         "./...",
         {
@@ -219,10 +236,61 @@ def check(farm, selection, hiding, fix):
 @pytest.mark.parametrize("name", WAYS)
 def test_only_a_change_of_the_code_is_a_fix(tmp_path, name):
     way = WAYS[name]
-    caches = {}
+    farm = committed(tmp_path, {"pyproject.toml": "", **way.files})
     if way.needs:
         require(way.needs)
-    if way.needs == "go":
-        caches = json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
-    farm = committed(tmp_path, {"pyproject.toml": "", **way.files}, **caches)
+        farm = dataclasses.replace(farm, variables=programs.toolchain_variables())
+        farm = programs.with_registries(farm)
     check(farm, way.selection, way.hiding, way.fix)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("library", "old", "new"),
+    [
+        (programs.SQL_IN_JAVASCRIPT, "normalize(sql);", 'normalize(sql).replace(/[0-9]/g, "?");'),
+        (programs.SQL_IN_C, "fuzz_text(sql.data, size)", "fuzz_text(sql.data, 0 * size)"),
+    ],
+    ids=["javascript", "c"],
+)
+def test_the_glue_of_a_program_is_not_its_code(tmp_path, library, old, new):
+    farm = programs.project_of(tmp_path, library)
+    source = farm.project / library.file
+    programs.replace(source, "0123456789", "")
+    assert farm.fuzz("run", "sql:literals", "--executions", "30", "--jobs", "1").code == 1
+    (glue,) = (file for file in farm.project.glob("fuzz/*.*") if old in file.read_text())
+    programs.replace(glue, old, new)
+    assert "not the code under test" in verified(farm)[2]
+    assert "fixed" not in {crash["state"] for crash in farm.crashes.values()}
+    programs.replace(glue, new, old)
+    source.write_text(library.source)
+    assert verified(farm)[:2] == (0, {"fixed"})
+
+
+@pytest.mark.integration
+def test_verify_fails_until_a_crash_is_accepted_and_coverage_counts_what_fails(tmp_path):
+    farm = committed(tmp_path, {"pyproject.toml": "", **WAYS["harness"].files})
+    (tmp_path / "crash-1").write_text("a")
+    farm.triage("import", str(tmp_path / "crash-1"), "--on", "fuzz_rows.py")
+    (crash,) = farm.crashes
+    verify = ("verify", crash, "--times", "1")
+    assert (farm.triage(*verify).code, farm.triage(*verify, "--fail-on", "regressed").code) == (
+        1,
+        0,
+    )
+    farm.triage("accept", crash, "--reason", "later")
+    assert (farm.triage(*verify).code, farm.triage(*verify, "--fail-on", "open").code) == (0, 1)
+
+    assert "1 input, 1 of them failing" in farm.fuzz("coverage", "fuzz_rows.py").stderr
+    edit(farm.project / FIX[0], *FIX[1:])
+    assert "1 input\n" in farm.fuzz("coverage", "fuzz_rows.py").stderr
+
+
+@pytest.mark.nightly
+def test_coverage_counts_the_test_cases_that_fail(tmp_path):
+    farm = committed(tmp_path, {"pyproject.toml": "", **WAYS["hypothesis"].files})
+    farm.fuzz("run", "test_rows.py", "--executions", "50", "--jobs", "1")
+    assert "of them failing" in farm.fuzz("coverage", "test_rows.py").stderr
+    edit(farm.project / FIX[0], *FIX[1:])
+    done = farm.fuzz("coverage", "test_rows.py")
+    assert (done.code, "of them failing" in done.stderr) == (0, False), done

@@ -1,6 +1,6 @@
 """A server with a thread for each client. Run it as `flawed_server.py PORT [OPTION=VALUE...]`.
 
-It is correct without options. `races`, `closes`, `spins`, `dies`, `exits` (silently) and
+It is correct without options. `races`, `closes`, `spins`, `blocks`, `dies`, `exits` (silently) and
 `exits-later` each list the commands that do so. `clients` and `bytes` are limits, and `excess` and
 `full` choose what happens at them.
 """
@@ -112,6 +112,8 @@ class Handler(socketserver.StreamRequestHandler):
                 os._exit(7)
             if has("exits", name):
                 os._exit(7)
+            if has("blocks", name) and words[1] in VALUES:
+                threading.Event().wait()
             with LOCK:
                 while has("spins", name):
                     pass

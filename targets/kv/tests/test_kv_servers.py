@@ -211,6 +211,13 @@ def test_a_fatal_line_names_a_death_without_its_command(open_pair):
     assert fingerprint.fingerprint(failure_of(error), ()) == "v2|death|exit 7|-|GETSET has failed"
 
 
+def test_a_command_without_a_reply_fails_although_others_are_answered(open_pair):
+    steps = machine(open_pair("blocks=GETSET"))()
+    steps.send_command([b"SET", b"a", b"1"])
+    with pytest.raises(Violation, match="never answers a command"):
+        steps.send_command([b"GETSET", b"a", b"2"])
+
+
 def test_a_hang_names_its_command_and_keeps_the_old_id(open_pair, monkeypatch):
     monkeypatch.setattr("fuzzfarm.targets.kv.checks.sending.MOST_HUNG", 1)
     pair = open_pair("spins=GETSET")

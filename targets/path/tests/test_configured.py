@@ -16,7 +16,7 @@ from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.path import TARGET
 from fuzzfarm.targets.path.checks import contain, serve, total, untested_server
 from fuzzfarm.targets.path.inputs import canaries, grammar, mount_prefixes
-from fuzzfarm.targets.path.subjects import configured_server
+from fuzzfarm.targets.path.subjects import configured_server, tcp
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -207,3 +207,13 @@ def test_a_worker_writes_nothing_to_the_supervisors_site(tmp_path):
     done = farm.fuzz("run", "path:contain", "--jobs", "1", "--executions", "1", *seeds)
     assert "path:contain@web" in done.stdout, done.stderr
     assert "blocked" not in done.stdout + done.stderr
+
+
+@pytest.mark.integration
+def test_a_server_that_stops_answering_fails_in_every_check(start, monkeypatch):
+    monkeypatch.setattr(tcp, "TIMEOUT_S", 1.0)
+    monkeypatch.setattr(tcp, "PROBE_S", 2.0)
+    source = FRAGILE.replace("os._exit(7)", "__import__('time').sleep(600)")
+    subject = start(command=(sys.executable, "-c", source, "{port}", "{root}"))
+    with pytest.raises(ServerFailure, match="answers no client"):
+        contain.check(b"GET /fatal", subject)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import pathlib
 import sys
 
 import pytest
 
+from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import committed
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -106,3 +108,15 @@ def test_the_server_of_a_users_check_must_keep_answering_too():
             play(server, b"open\n")
     finally:
         server.stop()
+
+
+@pytest.mark.nightly
+def test_a_run_stores_the_inputs_that_block_a_server(tmp_path):
+    command = json.dumps([sys.executable, "-S", DESK, "{port}", "jams"])
+    settings = f'[tool.fuzzfarm.servers.desk]\ntarget = "wire"\ncommand = {command}\n'
+    seeds = {f"seeds/{number}": line for number, line in enumerate(["jam\n", "open\n", "jam\n\n"])}
+    farm = committed(tmp_path, {"pyproject.toml": settings, **seeds})
+    done = farm.fuzz("run", "wire@desk", "--seeds", "seeds", "--executions", "8", "--jobs", "1")
+    assert (done.code, "answers no client" in done.stdout) == (1, True), done
+    (crash,) = farm.crashes
+    assert farm.fuzz("replay", crash).code == 1
