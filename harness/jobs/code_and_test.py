@@ -187,7 +187,7 @@ def _of_binary(job: Job) -> _Sides:
         files = [*map(pathlib.Path, settings.compiled), *_sources(harness, _LOCKS)]
     else:
         module = described.settings.get("module") if described else None
-        folders = settings.sources or [module or project_root()]
+        folders = settings.sources or [str(module or project_root())]
         files = _sources(map(pathlib.Path, folders), (*_SOURCES, *_LOCKS))
     if is_plain := not harness:
         harness = [file for file in files if _ENTRY_POINT.search(file.read_bytes())]

@@ -78,7 +78,8 @@ def _with_longer(data: bytes, runs: Sequence[_Run]) -> Pattern:
     """Return the pattern that scales all runs alike, so that brackets stay balanced."""
 
     def pattern(factor: float) -> bytes:
-        parts, end = [], 0
+        parts: list[bytes] = []
+        end = 0
         for start, unit, times in runs:
             parts += (data[end:start], unit * max(int(times * factor), 1))
             end = start + times * len(unit)
@@ -111,7 +112,7 @@ def failures(job: Job, crash: Crash, replayer: Replayer, end_s: float) -> Iterat
     def failed_with(last: bytes) -> FailedInput | None:
         enlarged = input_sequences.joined([*earlier, last])
         failure = replayer.attempt(enlarged).failure
-        return failure and FailedInput(job, enlarged, failure)
+        return None if failure is None else FailedInput(job, enlarged, failure)
 
     for pattern in patterns(data):
         factors = _factors(pattern, _limit_bytes(job, crash))

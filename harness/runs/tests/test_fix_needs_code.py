@@ -107,12 +107,6 @@ func FuzzLast(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { Second(data) })
 }
 """
-FUZZ_MANIFEST = """\
-package = { name = "m-fuzz", version = "0.0.0", edition = "2021", metadata.cargo-fuzz = true }
-dependencies = { libfuzzer-sys = "0.4", m = { path = ".." } }
-bin = [{ name = "one", path = "one.rs" }]
-[workspace]
-"""
 WAYS = {
     "harness": Way(
         "fuzz_rows.py",
@@ -183,18 +177,6 @@ WAYS = {
         ("entry.c", "size > 1", "0"),
         "clang",
     ),
-    "cargo": Way(
-        "fuzz",
-        {
-            "Cargo.toml": '[package]\nname = "m"\nversion = "0.1.0"\nedition = "2021"\n',
-            "src/lib.rs": "pub fn second(data: &[u8]) -> u8 { data[1] }\n",
-            "fuzz/Cargo.toml": FUZZ_MANIFEST,
-            "fuzz/one.rs": "#![no_main]\nlibfuzzer_sys::fuzz_target!(|it: &[u8]| { m::second(it); });",
-        },
-        ("fuzz/one.rs", "second(it)", "second(&[it.len() as u8, 0])"),
-        ("src/lib.rs", "data[1]", "data.len() as u8"),
-        "cargo",
-    ),
     "go": Way(
         "./...",
         {
@@ -240,7 +222,6 @@ def test_only_a_change_of_the_code_is_a_fix(tmp_path, name):
     if way.needs:
         require(way.needs)
         farm = dataclasses.replace(farm, variables=programs.toolchain_variables())
-        farm = programs.with_registries(farm)
     check(farm, way.selection, way.hiding, way.fix)
 
 
@@ -248,7 +229,7 @@ def test_only_a_change_of_the_code_is_a_fix(tmp_path, name):
 @pytest.mark.parametrize(
     ("library", "old", "new"),
     [
-        (programs.SQL_IN_JAVASCRIPT, "normalize(sql);", 'normalize(sql).replace(/[0-9]/g, "?");'),
+        (programs.SQL_IN_JAVASCRIPT, "normalize(sql);", "normalize(sql).slice(0, 0);"),
         (programs.SQL_IN_C, "fuzz_text(sql.data, size)", "fuzz_text(sql.data, 0 * size)"),
     ],
     ids=["javascript", "c"],

@@ -168,6 +168,11 @@ def test_a_panic_is_found_located_and_fixed(tmp_path):
         5,
     )
 
+    target = farm.project / "fuzz/fuzz_targets/header.rs"
+    edit(target, "header(data)", "header(&data[..0])")
+    assert "not the code under test" in farm.triage("verify", crash, "--times", "1").stdout
+    edit(target, "header(&data[..0])", "header(data)")
+
     edit(farm.project / "src/lib.rs", BUG, "missing")
     failed = farm.triage("verify", crash)
     assert failed.code == 3  # the crash could not be verified
