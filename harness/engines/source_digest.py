@@ -46,7 +46,6 @@ def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ..
     return of_files(paths_of(package, modules, folders))
 
 
-@functools.cache
 def paths_of(
     package: str | None, modules: tuple[str, ...], folders: tuple[str, ...]
 ) -> Sequence[pathlib.Path]:

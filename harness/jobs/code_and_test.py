@@ -140,9 +140,10 @@ def _of_python(job: Job, kit: Files) -> _Sides:
     """Return the sides with one digest for each module, because an edited test may import more."""
     selected = job.selected
     subject, described = selected.subject, selected.subject.described
+    builds = [build.folder.name for build in job.environment.builds]
     if job.engine.capabilities.tests_project:
         code, tests = _divided(source_digest.files_in(pathlib.Path.cwd()), (), project_root())
-        return _sides([code], tests, has_code=False)
+        return _sides([code], tests, builds, has_code=False)
     modules = subject.instrument or (subject.adapter.partition(":")[0],)
     folders = described.folders if described else selected.found.sys_path
     roots = [*map(pathlib.Path, described.files if described else ())]
@@ -165,7 +166,6 @@ def _of_python(job: Job, kit: Files) -> _Sides:
         tests += more
     tests += (file for file in kit if not any(file in part for part in parts))
     has_code = any(parts) or job.subject_version is not None
-    builds = [build.folder.name for build in job.environment.builds]
     return _sides(parts, tests, builds, has_code=has_code)
 
 

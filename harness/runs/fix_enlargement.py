@@ -107,7 +107,9 @@ def _repeated(head: bytes, part: bytes, tail: bytes) -> Pattern:
 
 def failures(job: Job, crash: Crash, replayer: Replayer, end_s: float) -> Iterator[FailedInput]:
     """Yield the failures of the crash's enlarged example, until the monotonic time `end_s`."""
-    *earlier, data = input_sequences.split(crash.data)
+    if job.usual_engine.inputs.name in ("choices", "schedules"):
+        return  # their generators state the limits, and the usual search draws within those
+    *earlier, data = input_sequences.split(crash.example.data)
 
     def failed_with(last: bytes) -> FailedInput | None:
         enlarged = input_sequences.joined([*earlier, last])
@@ -119,14 +121,17 @@ def failures(job: Job, crash: Crash, replayer: Replayer, end_s: float) -> Iterat
         for factor in factors:
             if signals.received() or time.monotonic() > end_s:
                 return
-            began_s = _replays_cpu_s()
+            began_s, began_cpu_s = time.monotonic(), _replays_cpu_s()
             if (first := failed_with(pattern(factor))) is None:
                 continue
+            # A program has a time limit of its own, which may be shorter than that of the check.
+            limit_s = min(time.monotonic() - began_s, job.selected.check.timeout_s)
             # The wall clock is noisy on a busy machine, but alone measures code that sleeps.
-            has_computed = _replays_cpu_s() - began_s > job.selected.check.timeout_s / 2
-            clock = _replays_cpu_s if has_computed else time.monotonic
+            clock = (
+                _replays_cpu_s if _replays_cpu_s() - began_cpu_s > limit_s / 2 else time.monotonic
+            )
             is_hang = first.failure.kind == "hang"
-            if not is_hang or _is_superlinear(job, replayer, pattern, factor, clock):
+            if not is_hang or _linear_s(replayer, pattern, factor, clock) < limit_s / 2:
                 # The first one may be so close to the limit that it would make the crash flaky.
                 larger = (failed_with(pattern(it)) for it in itertools.islice(factors, 1))
                 yield from filter(None, (*larger, first))
@@ -159,10 +164,10 @@ def _replays_cpu_s() -> float:
     return sum(os.times()[2:4]) + procfs.cpu_s(host.descendants(os.getpid()), with_reaped=True)
 
 
-def _is_superlinear(
-    job: Job, replayer: Replayer, pattern: Pattern, factor: float, clock: Callable[[], float]
-) -> bool:
-    """Return whether a fraction of a hanging input is too fast for the size to explain the hang."""
+def _linear_s(
+    replayer: Replayer, pattern: Pattern, factor: float, clock: Callable[[], float]
+) -> float:
+    """Return the seconds that an input would take in linear time, from those of a smaller one."""
 
     def times_s(data: bytes) -> Iterator[float]:
         for _ in range(3):
@@ -172,4 +177,4 @@ def _is_superlinear(
 
     start_s = min(times_s(pattern(0)))
     work_s = statistics.median(times_s(pattern(factor / SHRINKING))) - start_s
-    return work_s * SHRINKING < job.selected.check.timeout_s / 2
+    return work_s * SHRINKING

@@ -52,6 +52,7 @@ def parse(text: str, depth=0):
 def through(text, depth):
     parse(text, depth)
 """
+TYPED = RECURSIVE.replace("depth=0):", "depth=0, *, strict: bool = False):")
 SLOW = """\
 def parse(text: str):
     end = 0
@@ -96,6 +97,7 @@ CASES = {
         ("+= 1", "+= 1000"),
         ("** 2", "* 2000"),
     ),
+    "arguments": ("rows:parse", "rows.py", TYPED, b"(" * 600, LESS_DEEP, LIMITED),
     "memory": ("fuzz_rows.py", "rows.py", GREEDY, b"a" * 64, ("2**26", "2**22"), ("2**22", "2")),
     "c": ("./out", "a.c", C, b"(" * 300, ("65536", "4096"), ("&& 1", "&& depth < 100")),
     "go": (
