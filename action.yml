@@ -7,7 +7,7 @@ inputs:
     description: Select the targets, harnesses, functions or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project. Mode `plan` takes the arguments of `fuzz matrix`.
     default: ""
   mode:
-    description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `plan` lists the jobs of a matrix, `merge` combines their results, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and `hunt` otherwise."
+    description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `plan` lists the jobs of a matrix, `merge` combines their results, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and in merge queues, and `hunt` otherwise."
     default: auto
   minutes:
     description: Fuzz for this many minutes in mode `hunt`.

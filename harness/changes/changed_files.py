@@ -7,14 +7,12 @@ import os
 import pathlib
 from collections.abc import Mapping
 
+from fuzzfarm.harness.changes import default_base
 from fuzzfarm.harness.support.home import is_state_directory
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.foreign_folders import is_cargo_output
 from fuzzfarm.targets.support.git import GitError
-
-TARGET_BRANCH = "GITHUB_BASE_REF"
-"""The variable in which GitHub Actions names the target branch of a pull request."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -40,8 +38,8 @@ class Changes:
 def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str]) -> Changes:
     """Return the changes in the repository that contains `start` since it diverged from `base`.
 
-    The default base is the pull request's target branch, or else `origin/HEAD`, or else the
-    previous commit. Raise FarmError if `base` is given and a full clone does not have it.
+    Without `base`, `default_base` chooses one. Raise FarmError if it cannot, or if `base` is given
+    and a full clone does not have it.
     """
     try:
         root = pathlib.Path(git.output(start, "rev-parse", "--show-toplevel").rstrip("\n"))
@@ -49,7 +47,7 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
         if base is not None:
             raise FarmError(f"--base {base}: {start} is not in a git repository: {error}") from None
         return Changes(start, "nothing", unknown=f"no git repository was found: {error}")
-    name, revision = _base(root, base, variables)
+    name, revision = default_base.choose(root, variables) if base is None else (base, base)
     try:
         shallow = git.output(root, "rev-parse", "--is-shallow-repository").strip() == "true"
         if revision is None:
@@ -80,30 +78,6 @@ def since(start: pathlib.Path, revision: str) -> Changes:
     except GitError as error:
         raise FarmError(f"{revision} cannot be compared: {error}") from None
     return Changes(root, f"{revision} ({commit[:12]})", files, commit=commit)
-
-
-def _base(
-    root: pathlib.Path, given: str | None, variables: Mapping[str, str]
-) -> tuple[str, str | None]:
-    """Return a description of the base commit and its git revision, or None if it is absent."""
-    if given is not None:
-        return given, given
-    branch = variables.get(TARGET_BRANCH)
-    if branch:
-        refs = (f"refs/remotes/origin/{branch}", f"refs/heads/{branch}")
-        return f"the target branch {branch}", next((at for at in refs if _has(root, at)), None)
-    for name, revision in (("origin/HEAD", "refs/remotes/origin/HEAD"), ("HEAD~1", "HEAD~1")):
-        if _has(root, revision):
-            return name, revision
-    return "the previous commit", None
-
-
-def _has(root: pathlib.Path, revision: str) -> bool:
-    try:
-        git.output(root, "rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
-    except GitError:
-        return False
-    return True
 
 
 def _absent(name: str, shallow: bool) -> str:

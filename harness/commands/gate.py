@@ -40,8 +40,8 @@ LIMIT_MINUTES: Final = 60.0
 SEED: Final = 1
 """The fixed random seed of the gate, so that anyone with the same files can reproduce a result."""
 BASE = (
-    "Find the changed files by comparing with the commit REV (default: the target branch of the "
-    "pull request, or else origin/HEAD, or else HEAD~1)."
+    "Find the changed files by comparing with the commit REV (default: the base of the CI event, "
+    "or else the default branch, or HEAD~1 on that branch itself)."
 )
 OLD = "Exit with code 1 even for a crash that the base has too, unless it is known."
 KNOWN = "Exit with code 1 for every crash that is not accepted, even if it is old or known."

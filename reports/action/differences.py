@@ -51,8 +51,9 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
 
     fail_on = NOTHING if inputs.diff in ("auto", "report") else inputs.diff
     options = ("--minutes", f"{inputs.diff_minutes:g}", "--fail-on", fail_on, "--json")
+    base = filter(None, [inputs.arguments().get("base")])
     code, last = follow(
-        "fuzz", "diff", *options, "--home", str(inputs.folder / "diff"), show=receive
+        "fuzz", "diff", *base, *options, "--home", str(inputs.folder / "diff"), show=receive
     )
     found = [event for event in events if isinstance(event, DifferenceFound)]
     extent = next((event for event in events if isinstance(event, DiffFinished)), None)

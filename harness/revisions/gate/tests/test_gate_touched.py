@@ -163,7 +163,7 @@ def test_the_base_is_the_merge_base_of_the_branch(tmp_path: pathlib.Path) -> Non
     (here / "new").write_text("", encoding="utf-8")
     _commit(here, "New")
     (here / "würde \n").write_text("", encoding="utf-8")  # untracked
-    for variables, base in (({}, "origin/HEAD"), ({"GITHUB_BASE_REF": "main"}, "the target")):
+    for variables, base in (({}, "origin/main"), ({"GITHUB_BASE_REF": "main"}, "the target")):
         found = changes(here, None, variables)
         assert found.base.startswith(base)
         assert [file.name for file in found.files] == ["new", "würde \n"]
