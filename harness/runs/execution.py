@@ -55,6 +55,8 @@ def execute(
     plan = _with_surveys(plan)
 
     def supervise(stop: Stop) -> int:
+        nonlocal plan
+        plan = _with_scripts(plan)  # its logs go into the run's folder, which is locked by now
         slots = Slots(plan.home, plan.jobs, plan.options)
         # This import is slow, so it happens while the workers import their subjects.
         from fuzzfarm.harness.runs.supervisor import Supervisor
@@ -101,6 +103,17 @@ def _with_surveys(plan: Plan) -> Plan:
     from fuzzfarm.harness.runs.contracts import after_run  # other runs start without its imports
 
     return after_run.attached(plan)
+
+
+def _with_scripts(plan: Plan) -> Plan:
+    """Return the plan with the check for stale scripts. The gate has its own, with its base."""
+    mode = plan.options.mode
+    is_plain = mode.keeps_histories and not mode.is_steered
+    if not is_plain or not any(job.selected.command for job in plan.jobs):
+        return plan
+    from fuzzfarm.harness.runs.provenance import loaded_scripts  # other runs start without it
+
+    return loaded_scripts.attached(plan)
 
 
 def _as_run(plan: Plan, work: Callable[[Stop], int]) -> int:

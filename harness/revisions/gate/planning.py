@@ -29,8 +29,8 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_commit, old_gaps
 from fuzzfarm.harness.revisions.import_graph import ImportGraph
 from fuzzfarm.harness.revisions.interfaces import ImportResults
-from fuzzfarm.harness.revisions.provenance.changed_sources import ChangedSources
 from fuzzfarm.harness.revisions.versions import Base, Pair
+from fuzzfarm.harness.runs.provenance.changed_sources import ChangedSources
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -140,6 +140,7 @@ class Gate:
             of_sources = sources.items(results.jobs)
             if not any(item["exit_code"] for item in of_sources.values()):
                 yield from stale_binaries([job.selected for job in ran], self._changes)
+            yield from (it for file, it in of_sources.items() if file not in self._changes.files)
             yield from lost_tests(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs

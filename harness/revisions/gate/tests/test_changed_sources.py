@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.harness.revisions.provenance.changed_sources import NOT_SEEN
+from fuzzfarm.harness.runs.provenance.changed_sources import NOT_SEEN
 from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.programs import commit, replace
 
@@ -104,14 +104,25 @@ def test_a_fresh_script_passes_and_other_sources_are_only_listed(tmp_path, build
 
 
 @pytest.mark.nightly
-def test_a_minified_bundle_without_a_build_must_be_newer_than_the_sources(tmp_path):
+def test_a_minified_bundle_needs_a_build_once_its_possible_sources_change(tmp_path):
     farm = typescript_project(tmp_path, ENTRY)
+    replace(farm.project / "src/digest.ts", "200000", "100000")
     write(farm, {"dist/digest.cjs": "exports.normalize=e=>e.slice(0,1e5);\n"})
     write(farm, {"src/digest.test.ts": "check();\n", "src/types.ts": "export type A = 1;\n"})
     assert farm.fuzz(*GATE).code == 0
-    replace(farm.project / "src/digest.ts", "200000", "300000")
+    replace(farm.project / "src/digest.ts", "100000", "300000")
     done = farm.fuzz(*GATE)
     assert (done.code, "a stale dist/digest.cjs" in done.stdout) == (3, True), done.stdout
+
+
+def test_a_run_has_no_verdict_on_a_stale_script(tmp_path):
+    farm = typescript_project(tmp_path, ENTRY)
+    commit(farm)
+    run = ("run", "sql:total", "--executions", "20", "--jobs", "1")
+    done = farm.fuzz(*run)
+    assert (done.code, "a stale dist/digest.cjs" in done.stdout) == (3, True), done.stdout
+    compile_sources(farm)
+    assert farm.fuzz(*run).code == 0
 
 
 def test_a_server_behind_a_wrapper_reports_its_scripts(tmp_path):

@@ -60,6 +60,7 @@ class Freshness(enum.Enum):
     CURRENT = enum.auto()
     STALE = enum.auto()
     UNKNOWN = enum.auto()
+    """Nothing shows that it has the change, and no `build` command has run."""
 
 
 class Code:
@@ -122,9 +123,10 @@ class Script:
         self.path = path
         self._text = text_in(path)
         self._unignored = unignored
-        self._mapped = _mapped_sources(path, self._text)
+        self.mapped = _mapped_sources(path, self._text)
+        """The sources that its map names, with the text that the map embeds."""
         # A bundle's map may only lead to the output of another compiler.
-        own = [file for file in self._mapped if "node_modules" not in file.parts]
+        own = [file for file in self.mapped if "node_modules" not in file.parts]
         self._has_whole_map = bool(own) and all(file in unignored for file in own)
 
     @functools.cached_property
@@ -136,11 +138,11 @@ class Script:
     def is_opaque(self) -> bool:
         """Whether it is a minified bundle, in which nothing shows its sources."""
         is_minified = self._text.count(" ") < _LEAST_SPACES * len(self._text)
-        return is_minified and not self._mapped and self.path not in self._unignored
+        return is_minified and not self.mapped and self.path not in self._unignored
 
     def is_made_from(self, source: Source) -> bool:
         """Return whether the script was generated from some version of a source."""
-        if source.path in self._mapped:
+        if source.path in self.mapped:
             return True
         if self._has_whole_map:
             return False
@@ -178,11 +180,9 @@ class Script:
         Times alone prove little. A build may leave an output alone that it would not change, and a
         cache or a checkout may give a stale file a new time.
         """
-        if source.old.equals(source.new):
+        if not source.changes_behavior:
             return Freshness.CURRENT
-        if source.old.has_only_types and source.new.has_only_types:
-            return Freshness.UNKNOWN
-        if (embedded := self._mapped.get(source.path)) is not None:
+        if (embedded := self.mapped.get(source.path)) is not None:
             if Code(embedded).equals(source.new):
                 return Freshness.CURRENT
             if Code(embedded).equals(source.old):
@@ -194,18 +194,24 @@ class Script:
         new_share, old_share = _share(added, self.code.runs), _share(dropped, self.code.runs)
         if is_older and not was_built:
             return Freshness.CURRENT if new_share == 1 and not outdated else Freshness.STALE
-        if old_share <= 2 * new_share:
-            return Freshness.UNKNOWN if is_older and new_share < _SIMILAR else Freshness.CURRENT
-        # A new type annotation also separates tokens that stay together in the script.
-        removed = source.old.counts - source.new.counts
-        leftovers = sum(any(token in removed for token in run) for run in outdated)
-        if is_older:
+        is_legible = _share(source.new.runs, self.code.runs) >= _SIMILAR  # it is not minified
+        has_lost_old = is_legible and bool(dropped) and not outdated
+        if old_share > 2 * new_share and old_share >= _SIMILAR:
+            # A new type annotation also separates tokens that stay together in the script.
+            removed = source.old.counts - source.new.counts
             inserted = source.new.counts - source.old.counts
+            leftovers = sum(any(token in removed for token in run) for run in outdated)
             may_be_types = _STATEMENTS.isdisjoint(inserted) and not _TYPING.isdisjoint(inserted)
-            is_conclusive = leftovers > 0 or not may_be_types
-        else:
-            is_conclusive = leftovers >= _CONCLUSIVE_RUNS
-        return Freshness.STALE if is_conclusive and old_share >= _SIMILAR else Freshness.UNKNOWN
+            if was_built and not is_older:
+                return Freshness.STALE if leftovers >= _CONCLUSIVE_RUNS else Freshness.CURRENT
+            # Code that moved to another module may still be next to its old place in a bundle.
+            is_seam = not added and len(outdated) < _RUN_LENGTH
+            lacks_code = not may_be_types and (is_legible or is_older)
+            if (leftovers or lacks_code) and not is_seam:
+                return Freshness.STALE
+        elif new_share >= _SIMILAR or (has_lost_old and (new_share or not added)):
+            return Freshness.CURRENT
+        return Freshness.CURRENT if was_built else Freshness.UNKNOWN
 
 
 def _share(part: Collection[object], whole: Collection[object]) -> float:

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.revisions.provenance.scripts import Freshness, Script, Source
+from fuzzfarm.harness.runs.provenance.scripts import Freshness, Script, Source
 
 CURRENT, STALE, UNKNOWN = Freshness
 OLD = """import path from "node:path";
@@ -65,7 +65,17 @@ def test_removed_code_in_a_script_is_stale_whatever_its_time(pair):
 
 
 def test_a_script_without_the_added_code_is_never_current(pair):
-    assert judged(*pair(compiled(OLD), EXTENDED)) == [UNKNOWN, STALE, STALE]
+    assert judged(*pair(compiled(OLD), EXTENDED)) == [STALE, STALE, STALE]
+
+
+def test_one_changed_word_shows_a_stale_script(pair):
+    assert judged(*pair(compiled(OLD), OLD.replace("? null", "? name"))) == [STALE] * 3
+
+
+def test_a_new_time_is_no_evidence(pair):
+    regrouped = OLD.replace("file.length > 200", "(file.length) > 200")
+    assert judged(*pair(compiled(OLD), regrouped))[0] is UNKNOWN
+    assert judged(*pair(MINIFIED, OLD.replace("join(root", "join(name"), "bundle.js"))[0] is UNKNOWN
 
 
 def test_a_script_from_the_middle_of_a_change_is_stale(pair):
@@ -74,13 +84,13 @@ def test_a_script_from_the_middle_of_a_change_is_stale(pair):
 
 
 def test_types_and_comments_need_no_new_output(pair):
-    # Only a build shows that an older script would come out the same.
-    assert judged(*pair(compiled(ANNOTATED), ANNOTATED)) == [UNKNOWN, STALE, UNKNOWN]
+    # Only a build shows that the script would come out the same.
+    assert judged(*pair(compiled(ANNOTATED), ANNOTATED)) == [UNKNOWN, STALE, CURRENT]
     assert judged(*pair(compiled(OLD), f"// Resolves a name.\n{OLD}")) == [CURRENT] * 3
     script = "export {};\n//# sourceMappingURL=files.js.map\n"
     source_map = {"dist/files.js.map": '{"sources": ["../src/files.ts"]}'}
     old, new = "export type Name = string;", "export type Name = string | URL;"
-    assert judged(*pair(script, new, old=old, **source_map)) == [UNKNOWN] * 3
+    assert judged(*pair(script, new, old=old, **source_map)) == [CURRENT] * 3
 
 
 def test_a_short_commonjs_module_is_made_from_its_source(pair):

@@ -1,0 +1,1 @@
+"""Determines which sources went into the programs, servers and binaries that have run."""
