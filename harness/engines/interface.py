@@ -149,6 +149,8 @@ class Capabilities(NamedTuple):
     """Whether a running worker takes up new corpus inputs, if it uses a corpus at all."""
     defers_seeds: bool = False
     """Whether a worker takes up `later_seeds` while it fuzzes."""
+    has_seeds_in_code: bool = False
+    """Whether the user's test may bring seeds that only its worker can count."""
     is_finite: bool = False
     """Whether the engine runs a fixed list of long scenarios and then exits, instead of
     searching."""

@@ -335,12 +335,14 @@ class JobNotTested(NamedTuple):
     """The health check found that the job did not test its subject.
 
     `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached`, `uncalled`,
-    `rejecting`, `blind` or `starved`. `fix` is empty if `cause` includes it.
+    `rejecting`, `blind`, `starved`, `seeds` or `unjudged`. `fix` is empty if `cause` includes it.
     """
 
     reason: str
     cause: str
     fix: str
+    is_skip: bool = False
+    """Whether the project's test or code declines the inputs, which the base may do too."""
 
     @property
     def text(self) -> str:

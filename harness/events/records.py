@@ -127,6 +127,8 @@ class Item(TypedDict):
     """The exit code that it asks for, which is 0 if it was tested or is only listed."""
     lacks_requirement: NotRequired[bool]
     """Whether a package or a program is missing, which the run has reported at its start."""
+    is_skip: NotRequired[bool]
+    """Whether a job declines its inputs, which the gate tolerates if the base does so too."""
     never_succeeded: NotRequired[str]
     """For an operation that was sent but never had status 2xx or 3xx, its most common answer."""
 

@@ -315,6 +315,17 @@ class Job:
         return self.selected.found.corpus / self.inputs.seeds
 
     @property
+    def has_own_seeds(self) -> bool:
+        """Whether the project provides seeds, apart from those that fuzzfarm has or derives."""
+        found = self.selected.found
+        return (
+            not found.built_in
+            or not (found.corpus / self.inputs.seeds).is_relative_to(found.corpus)
+            or bool(CommonSettings.of_subject(self.selected.subject).seeds)
+            or self.engine.capabilities.has_seeds_in_code
+        )
+
+    @property
     def has_examples(self) -> bool:
         """Whether the job begins with inputs that its target has for the user's code."""
         has_some = self.selected.subject.examples is not None and self.lane == 1

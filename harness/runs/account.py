@@ -28,8 +28,9 @@ from fuzzfarm.harness.runs import verdicts
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
 from fuzzfarm.harness.support.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import LEFT_OUT, Owed
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.remarks import SKIPPED
 
 _PRECEDENCE: Final = (FAILED, BROKEN, FarmError.exit_code, NOT_TESTED, INTERRUPTED)
 _OF_REASON: Final = {StopReason.TIME_LIMIT: NOT_TESTED, StopReason.INTERRUPTED: INTERRUPTED}
@@ -142,7 +143,7 @@ class Account:
         for item in jobs:
             if item["name"] in excused and len(excused) < len(self._jobs):
                 item["exit_code"] = 0
-            yield item
+            yield self._excused(item, end) if item.get("is_skip") else item
         yield from self._kept_inputs(code)
         unjudged = verdicts.unjudged(self._crashes, self._options.fail_on)
         yield from (item for item in self._open_crashes(code) if item["name"] not in unjudged)
@@ -172,8 +173,12 @@ class Account:
     def _single_tests(self, code: int) -> Iterator[Item]:
         for name, job in self._jobs.items():
             if job.engine.capabilities.tests_project:
-                tests = together(self._tests[name])
-                yield from (suite_item_of(test, name, code) for test in tests)
+                for test in together(self._tests[name]):
+                    item = suite_item_of(test, name, code)
+                    examples = self._reports.get((Owed.EXAMPLES, name, test.test))
+                    if examples and not (item["tested"] or test.executions or test.note):
+                        item = not_tested(Owed.TEST, test.test, examples["detail"], code, name)
+                    yield item
         # The user has asked pytest to pass over broken files, but a change must not break more.
         broken_code = code if self._options.is_old_gap else 0
         for (kind, owner, name), item in sorted(self._reports.items()):
@@ -227,19 +232,31 @@ class Account:
             # Nobody has made a mistake in naming a job that was only discovered.
             is_discovered = name in self._options.optional and len(self._jobs) > 1
             code = code if is_discovered else refusal.exit_code
-            return not_tested(Owed.JOB, name, refusal.message, code, name)
+            item = not_tested(Owed.JOB, name, refusal.message, code, name)
+            return {**item, "is_skip": True} if SKIPPED in refusal.message else item
         if problem := self._problems.get(name):
-            return not_tested(Owed.JOB, name, problem.text, code, name)
+            item = not_tested(Owed.JOB, name, problem.text, code, name)
+            return {**item, "is_skip": True} if problem.is_skip else item
+        if self._has_no_scenario(name):
+            reason = "all of its scenarios were left out; see their reasons"
+            return {**not_tested(Owed.JOB, name, reason, code, name), "is_skip": True}
         if not self._executions[name]:
             return not_tested(Owed.JOB, name, "the run ended before its turn", code, name)
         return was_tested(Owed.JOB, name, counted(self._executions[name], "execution"), name)
 
+    def _has_no_scenario(self, job: str) -> bool:
+        """Return whether the job is a suite of which no scenario applies to the subject."""
+        reports = [item for key, item in self._reports.items() if key[:2] == (Owed.SCENARIO, job)]
+        return bool(reports) and all(item["detail"].startswith(LEFT_OUT) for item in reports)
+
     def _is_excused(self, job: Job, end: events.RunFinished) -> bool:
-        """Return whether nobody asked for a job, so that the run may pass without it."""
+        """Return whether the run may pass without a job that is optional or does not apply."""
         options = self._options
         refusal = self._refusals.get(job.name)
         if job.name in options.supplementary:
             return True
+        if self._has_no_scenario(job.name) and job.name not in self._problems:
+            return refusal is None
         if refusal is None or job.name in self._ready:
             return False
         if not (refusal.is_optional or job.name in options.optional):

@@ -143,7 +143,8 @@ class SlowJobs:
         for state in filter(None, map(host.status, [worker.pid, *host.descendants(worker.pid)])):
             used_s[state.pid] = state.cpu_s
         # An input that has just begun may be a hang. The next review shows whether it ends.
-        if sum(used_s.values()) > self._limits_s[name] and self._unjudged.is_clear(running):
+        may_end = self._unjudged.is_clear(running) and not running.totals.has_seeds_left
+        if may_end and sum(used_s.values()) > self._limits_s[name]:
             return "the code is slow; --executions N lifts this limit"
         return ""
 

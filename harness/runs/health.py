@@ -17,6 +17,7 @@ from fuzzfarm.harness.sandbox.attempts import CONNECT, TABLE, remedy
 from fuzzfarm.harness.sandbox.denials import Denial
 from fuzzfarm.targets.support.operation_reports import FIX
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
+from fuzzfarm.targets.toolkit.remarks import ALL_REJECTED, SKIPPED
 
 MIN_FAILURES: Final = 3
 """The minimum number of irreproducible failures for a job to fail the health check."""
@@ -30,6 +31,7 @@ LAST_MOMENT_S: Final = 1.0
 """The time below which a job counts as one that had no time to begin, if the run has done work."""
 UNREACHED: Final = "unreached"
 UNCALLED: Final = "uncalled"
+UNJUDGED: Final = "unjudged"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -67,6 +69,8 @@ class HealthFacts:
     """Whether the job was running trials, which count as executions only when they end."""
     lanes: Sequence[Totals] = ()
     """The totals of all workers of the same check and subject, whose evidence counts for each."""
+    checks: Sequence[Totals] = ()
+    """The totals of all workers of the subject, if all checks of its target have run."""
 
 
 def check(facts: HealthFacts) -> JobNotTested | None:
@@ -117,16 +121,17 @@ def _did_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
         cause = f"no input was run: the worker was still starting after {facts.waited_s:.0f} s"
         yield JobNotTested("idle", cause, "give it more time")
     else:
-        yield JobNotTested(
-            "idle", "no input was run: none of its tests can run", "see the reasons above"
-        )
+        cause = "no input was run: none of its tests can run"
+        yield JobNotTested("idle", cause, "see the reasons above", is_skip=True)
 
 
 def _has_idle_tests(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.idle_tests:
         first, *others = facts.idle_tests
         names = f"{first} and {len(others)} more" if others else first
-        yield JobNotTested("idle", f"{names} ran no test case", "see the reasons above")
+        yield JobNotTested(
+            "idle", f"{names} ran no test case", "see the reasons above", is_skip=True
+        )
 
 
 def _lacked_server(facts: HealthFacts) -> Iterator[JobNotTested]:
@@ -144,7 +149,9 @@ def _was_blocked(facts: HealthFacts) -> Iterator[JobNotTested]:
 def _gave_no_verdict(facts: HealthFacts) -> Iterator[JobNotTested]:
     if 2 * sum(facts.untested.values()) > facts.executions:
         reason = max(facts.untested, key=facts.untested.__getitem__)
-        yield JobNotTested("undecided", f"most executions gave no verdict, because {reason}", "")
+        is_skip = SKIPPED in reason or reason == ALL_REJECTED
+        cause = f"most executions gave no verdict, because {reason}"
+        yield JobNotTested("undecided", cause, "", is_skip)
 
 
 def _accepted_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
@@ -152,7 +159,7 @@ def _accepted_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
     rejected = sum(lane.rules[ACCEPTS_VALID_INPUT.key_of(REJECTED)] for lane in facts.lanes)
     if valid and rejected >= valid:
         fix = "fix that, or give it an input that it accepts with --seeds DIR"
-        yield JobNotTested("rejecting", "the code rejected every valid input", fix)
+        yield JobNotTested("rejecting", "the code rejected every valid input", fix, is_skip=True)
 
 
 def _saw_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
@@ -171,7 +178,22 @@ def _missed_package(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.unreached and facts.executions >= FEW_EXECUTIONS:
         cause = f"none of its {facts.executions:,} executions called {facts.unreached}"
         fix = "look for an error that the harness hides with `except`, or for an early return"
-        yield JobNotTested(UNREACHED, cause, fix)
+        yield JobNotTested(UNREACHED, cause, fix, is_skip=True)
+
+
+def _left_seeds(facts: HealthFacts) -> Iterator[JobNotTested]:
+    reports = [lane.seeds for lane in facts.lanes if lane.seeds is not None]
+    if reports and (best := min(reports, key=lambda report: report.left)).left:
+        fix = "give it more time, or use --executions N without a time limit, which runs all seeds"
+        yield JobNotTested("seeds", f"it ran only {best.done:,} of {best.total:,} seeds", fix)
+
+
+def _left_promises(facts: HealthFacts) -> Iterator[JobNotTested]:
+    required = {name for totals in facts.checks for name in totals.required_rules}
+    if names := sorted(it for it in required if not any(one.rules[it] for one in facts.checks)):
+        cause = f"no input was judged by the promise{'s' * bool(names[1:])} {', '.join(names)}"
+        fix = "make the kit's inputs and check reach `owes` for it, or give the run more time"
+        yield JobNotTested(UNJUDGED, cause, fix)
 
 
 def _was_starved(facts: HealthFacts) -> Iterator[JobNotTested]:
@@ -213,7 +235,9 @@ _RULES: Final[tuple[Callable[[HealthFacts], Iterator[JobNotTested]], ...]] = (
     _failed_unconfirmed,
     _saw_nothing,
     _was_starved,
+    _left_seeds,
     _missed_package,
     _entered_no_handler,
     _has_idle_tests,
+    _left_promises,
 )

@@ -105,8 +105,8 @@ class Plateaus:
 
 
 def _has_had_its_turn(running: RunningJob) -> bool:
-    """Return whether the lane may stop: it has run an input, and each test of its suite has too."""
+    """Return whether the lane may stop: it has run its seeds, and an input of each test."""
     if not running.started or running.over or running.refused is not None:
         return True
     tests = (it.executions or it.note or it.failures or it.idle for it in running.tally.finished())
-    return running.totals.executions > 0 and all(tests)
+    return running.totals.executions > 0 and not running.totals.has_seeds_left and all(tests)

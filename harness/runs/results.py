@@ -19,6 +19,7 @@ from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallba
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.targets.support.errors import MissingError
 
 
@@ -164,6 +165,7 @@ def not_tested(
             blocked=totals.stopped,
             blocked_server=confinement.blocked_server(job.selected.name),
             lanes=[slots.jobs[lane].totals for lane in lanes],
+            checks=_of_all_checks(slots.jobs, job),
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
             waited_s=slots.worked_s(index),
             has_work=not running.over,
@@ -179,8 +181,22 @@ def extend_budget(slots: Slots, findings: Findings, fallback: InstrumentationFal
     if slots.shared is None or slots.alive():
         return
     problems = not_tested(slots, findings, fallback, StopReason.EXECUTIONS)
-    curable = (health.UNREACHED, health.UNCALLED, "blind", "undecided")
+    curable = (health.UNREACHED, health.UNCALLED, health.UNJUDGED, "blind", "undecided")
     slots.shared.extend({job.name for job, problem in problems if problem.reason in curable})
+
+
+def _of_all_checks(jobs: Sequence[RunningJob], job: Job) -> list[Totals]:
+    """Return the totals for a job's subject. Any check may be the one that judges a promise."""
+    found, subject = job.selected.found, job.selected.subject_name
+    alike = [
+        running
+        for running in jobs
+        if (running.job.selected.found.name, running.job.selected.subject_name)
+        == (found.name, subject)
+        and running.totals.executions
+    ]
+    has_all = {running.job.selected.check_name for running in alike} >= {*found.target.checks}
+    return [running.totals for running in alike] if has_all else []
 
 
 def _unreached(running: RunningJob) -> str:

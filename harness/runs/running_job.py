@@ -39,6 +39,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Progress,
     Ready,
     Refused,
+    SeedsRun,
     Suspicious,
     Test,
 )
@@ -77,6 +78,8 @@ class RunningJob:
     history: JobHistory | None = None
     load_s = 0.0
     """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
+    owes_seeds = False
+    """Whether some seeds are the project's own, so that the job is tested only after all."""
     _open_crashes: tuple[str, ...] = ()
     _fatal: tuple[str, ...] = ()
 
@@ -191,7 +194,7 @@ class RunningJob:
             code=history.code if history else "",
             is_changed=is_changed and self.start_s is None,
             seeds=(str(self.seeds_folder),),
-            inputs=self.large_seeds if self._earlier_executions == self.totals.repeated else (),
+            inputs=self._due_large_seeds(),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._skipped_digests),
@@ -219,6 +222,10 @@ class RunningJob:
         self._continues = False
         begin = fork_servers.begin(job, spec.test_files)
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
+
+    def _due_large_seeds(self) -> tuple[str, ...]:
+        is_first = self._earlier_executions == self.totals.repeated
+        return self.large_seeds if is_first or self.totals.has_seeds_left else ()
 
     def _learn_of_open_crashes(self) -> None:
         if not (self.job.home and any(Home(self.job.home).crashes.glob("crash-*"))):
@@ -284,7 +291,7 @@ class RunningJob:
                 "fatal_inputs": self._fatal,
                 "hung_inputs": self._hung,
                 "known_hangs": self._known_hangs,
-                "inputs": [],
+                "inputs": self._due_large_seeds(),
                 "open_crashes": [],
                 "load_s": 0.0,
                 "is_changed": False,
@@ -328,6 +335,9 @@ class RunningJob:
                 self.totals.entering_tests.add(message.test)
             if isinstance(message, Coverage):
                 self._cover(message, worker)
+            elif isinstance(message, SeedsRun):
+                if self.owes_seeds:
+                    self.totals.count_seeds(message)
             else:
                 rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
@@ -417,7 +427,8 @@ class RunningJob:
         self._earlier_executions = self.totals.executions
         # The very last execution of a job may crash, too.
         died_last = self.is_done and not self.over and code != 0
-        if self.is_done:
+        # A seed that ends the process must not keep the later seeds from running.
+        if self.is_done and not (died_last and data is not None and self.totals.has_seeds_left):
             self.over = True
             # Otherwise a fork that crashed last would be counted again in each round.
             self.discard()

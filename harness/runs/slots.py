@@ -250,6 +250,9 @@ class Slots:
         if not checks_fix:  # the search for an incomplete fix starts from the witnesses alone
             own = [running.job.seeds, *examples, *running.job.more_seeds]
         sources = [*own, *self._options.seeds, *stored]
+        running.owes_seeds = not checks_fix and (
+            bool(self._options.seeds) or running.job.has_own_seeds
+        )
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(
             [source for source in sources if source.is_dir()],

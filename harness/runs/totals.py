@@ -16,6 +16,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Coverage,
     Evidence,
     Progress,
+    SeedsRun,
 )
 from fuzzfarm.harness.workers.timing.activities import Activity
 
@@ -56,6 +57,8 @@ class Totals:
     """Whether it has done so, and each of its tests has had what a plain run would give it."""
     has_run_examples: bool = False
     """Whether each test has begun, which it does with the examples of its open crashes."""
+    seeds: SeedsRun | None = None
+    """The furthest that any worker has come with the seeds, if the job has to run them all."""
     _inherited: int | None = None
     """The features that came from seeds, the corpus and other workers."""
     plateau_s: float | None = None
@@ -99,6 +102,8 @@ class Totals:
     )
     rules: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """The cases that each rule has judged or excused."""
+    required_rules: set[str] = dataclasses.field(default_factory=set)
+    """The rules that have to judge a case. A worker reports them with a count of 0 until then."""
     _rules_before: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     _strategies: list[dict[str, dict[str, float]]] = dataclasses.field(default_factory=list)
     """The latest report about the strategies from each worker."""
@@ -158,6 +163,11 @@ class Totals:
         return 0 if self._inherited is None else self.features - self._inherited
 
     @property
+    def has_seeds_left(self) -> bool:
+        """Whether the job has to run further seeds."""
+        return self.seeds is not None and self.seeds.left > 0
+
+    @property
     def starved_working_s(self) -> float:
         """The time for which the job has waited for a CPU since it was ready."""
         return sum(self.starved_s.values()) - self.starved_starting_s
@@ -183,6 +193,11 @@ class Totals:
             self.has_caught_up = self.has_caught_up or not coverage.owes_plain_runs
             if self.loaded_edges is None:
                 self.loaded_edges = self.edges
+
+    def count_seeds(self, report: SeedsRun) -> None:
+        """Add a worker's report on its seeds. Each worker begins with the first one."""
+        if self.seeds is None or report.left < self.seeds.left:
+            self.seeds = report
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""
@@ -226,6 +241,7 @@ class Totals:
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)
         self.rules = self._rules_before + collections.Counter(progress.rules)
+        self.required_rules.update(name for name, n in (progress.rules or {}).items() if not n)
         self._strategies[-1:] = [progress.strategies or {}]
         self._activities[-1:] = [progress.activities or {}]
         silent = frozenset(progress.silent)

@@ -32,6 +32,9 @@ UNCHECKED: Final = "not checked, unless declared: "
 """The start of the keys in `_counts` that name a feature which the user can declare."""
 QUESTION: Final = "\nnot checked: "
 """The start of the keys in `_counts` that are questions to the user, and have several lines."""
+SKIPPED: Final = " is skipped: "
+"""The words between a test and its message, wherever a skip is the reason for a missing verdict."""
+ALL_REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 MOST_NAMED: Final = 40
 """The number of features that the summary names as left out. It counts the others."""
 

@@ -45,6 +45,10 @@ class Rule:
         needs = (f"{self.needs[0]}:{word}" for word in sorted(words))
         return dataclasses.replace(self, needs=(*more, *needs))
 
+    def require(self) -> None:
+        """Make the run count as not tested unless the rule judges some case."""
+        counts.setdefault(self.name, 0)
+
     def count(self) -> None:
         """Count a case that the rule judges."""
         counts[self.name] += 1

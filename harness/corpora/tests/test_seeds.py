@@ -104,5 +104,6 @@ def test_a_seed_that_is_not_among_the_first_runs_later(tmp_path, name):
     selection = "lib:parse" if name == "lib.py" else "./a.out"
     farm.hunt("run", selection, "--seeds", "seeds", "--jobs", "1", "--minutes", "3", crashes=1)
     assert [it.read_bytes() for it in farm.home.glob("crashes/*/input")] == [failing]
-    (listed,) = farm.home.glob("runs/*/jobs/*/seeds.later")
-    assert b"/0503" in listed.read_bytes()
+    if name == "lib.py":  # libFuzzer runs all seeds before it starts
+        (listed,) = farm.home.glob("runs/*/jobs/*/seeds.later")
+        assert b"/0503" in listed.read_bytes()

@@ -218,6 +218,7 @@ class Merger:
                 kind=Owed.KEPT_INPUT
                 | Owed.OPEN_CRASH
                 | Owed.TEST
+                | Owed.EXAMPLES
                 | Owed.SCENARIO
                 | Owed.BROKEN_TESTS
                 | Owed.HELD_BACK

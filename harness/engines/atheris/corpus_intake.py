@@ -12,7 +12,6 @@ from fuzzfarm.harness.engines.byte_mutation.stored_inputs import StoredInputs
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
 from fuzzfarm.harness.workers.instrumentation import feature_keys
 from fuzzfarm.harness.workers.instrumentation.coverage import features_of
-from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 
 _FAILURES: Final = (ExecutionOutcome.REPEAT, ExecutionOutcome.NEW_FAILURE)
@@ -29,11 +28,6 @@ class CorpusIntake:
         if backlog.features is not None:
             search.stored = StoredInputs(backlog.features, search.subject.counters)
         search.on_written = lambda data: backlog.know(hashlib.sha256(data).hexdigest())
-
-    @property
-    def note(self) -> str:
-        """The remark about the seeds that have not run yet, or ""."""
-        return later_seeds.note(len(self.backlog.seeds))
 
     def begin(self, *, takes_all: bool) -> None:
         """Run the first inputs. Unless it `takes_all`, leave a part of a large corpus for later."""

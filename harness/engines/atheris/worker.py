@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import os
 import pathlib
 import signal
@@ -31,6 +32,7 @@ from fuzzfarm.harness.workers import confinement, lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog
 from fuzzfarm.harness.workers.corpus.corpus_features import StoredCoverage
+from fuzzfarm.harness.workers.corpus.seed_count import SeedCount
 from fuzzfarm.harness.workers.instrumentation import (
     coverage,
     late_imports,
@@ -92,6 +94,7 @@ class AtherisWorker:
         self._nearness = Nearness(self._search, focus.read(spec.focus)) if spec.focus else None
         self._intake = CorpusIntake(self._backlog(), self._search) if spec.store else None
         self._scheduler: Scheduler | None = None
+        self._seed_count: SeedCount
         self._incidence = coverage.Incidence()
         self._limit = -1
         """The number of executions after which to stop, once the initial inputs have run."""
@@ -164,6 +167,10 @@ class AtherisWorker:
         """Run the initial inputs, and return the scheduler of the strategies."""
         spec = self._spec
         seeds = files_in(spec.seeds if self._intake else (*spec.seeds, spec.corpus))
+        later = len(self._intake.backlog.seeds) if self._intake else 0
+        self._seed_count = SeedCount(self._channel, len(spec.inputs) + len(seeds) + later)
+        if self._intake is not None:
+            self._intake.backlog.on_seed = self._seed_count.add
         scheduler = Scheduler(self._strategies(seeds))
         self._start()
         with stopwatch.doing(Activity.OPEN_CRASHES):
@@ -181,10 +188,10 @@ class AtherisWorker:
         """Run the initial inputs, and return the number of those that the limit does not count."""
         spec = self._spec
         search = self._search
-        for path in spec.inputs:
+        for path in self._seed_count.over(spec.inputs):
             search.measure(pathlib.Path(path).read_bytes())
         unkept: list[bytes] = []
-        for data in (b"", *seeds):
+        for data in itertools.chain([b""], self._seed_count.over(seeds)):
             kept = len(search.pool.entries)
             outcome, _ = search.take(data[: search.subject.max_size])
             if data and outcome is None and len(search.pool.entries) == kept:
@@ -303,7 +310,6 @@ class AtherisWorker:
     def _send_progress(
         self, api: dict[str, Any] | None = None, uncalled: str | None = None
     ) -> None:
-        notes = (remarks.describe(), self._intake.note if self._intake else "")
         turns = self._scheduler.turns if self._scheduler else ()
         accounts = [*(turn.account for turn in turns), *effort.measurements.values()]
         progress = Progress(
@@ -315,7 +321,7 @@ class AtherisWorker:
             seen=self._incidence.seen,
             singletons=self._incidence.singletons,
             silent=deviations.silent(),
-            note="; ".join(filter(None, notes)),
+            note=remarks.describe(),
             is_blind=self._is_blind(),
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.corpus.seed_count import SeedCount
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.workers.protocol.feature_files import MeasuredInput
@@ -32,25 +33,24 @@ class CaseStore:
         self._draft = pathlib.Path(spec.folder) / "draft"
         self._deadly = frozenset(spec.deadly)
         self._known: set[str] = set()
-        self._inputs = [*map(pathlib.Path, spec.inputs)]
-        self._folders = [*map(pathlib.Path, spec.seeds)]
+        folders = [*map(pathlib.Path, spec.seeds)]
         self._backlog = Backlog(spec, channel, max_size_bytes) if spec.store else None
         self._features = self._backlog.features if self._backlog else None
         self._parents: dict[int, list[tuple[bytes, MeasuredInput]]] = {}
         if self._corpus is not None and self._backlog is None:
-            self._folders.append(self._corpus)
+            folders.append(self._corpus)
+        listed = (path for it in folders if it.is_dir() for path in sorted(it.iterdir()))
+        self._seeds = [*map(pathlib.Path, spec.inputs), *filter(pathlib.Path.is_file, listed)]
+        self._seed_count = SeedCount(channel, len(self._seeds))
 
     def begin(self) -> Iterator[bytes]:
         """Yield the job's initial inputs, and then its seeds."""
-        for path in self._inputs:
-            yield path.read_bytes()
-        for folder in self._folders:
-            for path in sorted(folder.iterdir()) if folder.is_dir() else ():
-                data = path.read_bytes() if path.is_file() else b""
-                sha256 = hashlib.sha256(data).hexdigest()
-                if path.is_file() and sha256 not in self._deadly | self._known:
-                    self._known.add(sha256)
-                    yield data
+        for path in self._seed_count.over(self._seeds):
+            data = path.read_bytes()
+            sha256 = hashlib.sha256(data).hexdigest()
+            if sha256 not in self._deadly and sha256 not in self._known:
+                self._known.add(sha256)
+                yield data
 
     def first(self) -> Iterator[SharedInput]:
         """Yield the first corpus test cases. The rest follow in portions."""

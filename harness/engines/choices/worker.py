@@ -58,7 +58,6 @@ RECENT_GENERATED: Final = 1000
 """The number of inputs of a `Generated` check that are kept, in case a failure needs their data."""
 FIRST_CASES: Final = 10
 """The test cases before direct execution begins, in which a check starts any server it has."""
-REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
 class ChoicesWorker:
@@ -127,7 +126,7 @@ class ChoicesWorker:
         explorer = self._search.explorer
         is_blind = explorer.executions > 1 and not explorer.pool.has_seen_a_branch()
         is_rejected = explorer.executions >= MANY and not explorer.valid
-        rejected = {REJECTED: explorer.executions} if is_rejected else {}
+        rejected = {remarks.ALL_REJECTED: explorer.executions} if is_rejected else {}
         progress = Progress(
             executions=explorer.executions,
             slowest_s=self._watch.slowest_s,

@@ -25,7 +25,10 @@ _EDITS: Final = {
         ("f.inFuzzFn = true, true", "{}; farmBegin()"),
         ("f.inFuzzFn = false, false", "{}; farmEnd(t)"),
     ),
-    "testing/testing.go": (("func (c *common) Fail() {", "{} farmFail(c);"),),
+    "testing/testing.go": (
+        ("func (c *common) Fail() {", "{} farmFail(c);"),
+        ("func (c *common) SkipNow() {", "{} farmSkip(c);"),
+    ),
     "internal/fuzz/fuzz.go": (
         ("c.updateStats(result)", "{}; c.farmResult(&result)"),
         ("var inputC chan fuzzInput", "c.farmPrint(false); {}"),

@@ -52,6 +52,8 @@ ENGINE = Engine(
     not_coverable=lambda _: "",
     inputs=InputFormat("go", review=_review, allows_empty=False, adapt=_adapt),
     reproducer=_reproducer,
-    capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
+    capabilities=Capabilities(
+        rereads_corpus=False, has_seeds_in_code=True, memory_limit="resident"
+    ),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",
 )

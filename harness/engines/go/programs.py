@@ -32,9 +32,9 @@ from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.replay import CAVEATS
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import masking
-from fuzzfarm.targets.toolkit import caveats, dictionaries
+from fuzzfarm.targets.toolkit import caveats, dictionaries, remarks
 
 _PREFIX: Final = "initial-"
 DEFER_S: Final = 3.0
@@ -45,6 +45,7 @@ HOOKS_OFF: Final = (
 )
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
+_BASELINE: Final = re.compile(r"fuzz: elapsed: \S+, gathering baseline coverage: (\d+)/(\d+) ")
 _SEED: Final = re.compile(r"failure while testing seed corpus entry: \S+/(\S+)")
 
 
@@ -211,6 +212,10 @@ class Fuzzer(_GoProgram):
                 yield messages.Ready(time.monotonic())
             if found := _EXECUTIONS.match(line):
                 self._executions = max(self._executions, int(found[1]))
+            elif (found := _BASELINE.match(line)) and not self.settings.has_hooks:
+                self._executions = max(self._executions, int(found[1]))
+                total = max(int(found[2]) - len(self._unmeasured), 0)
+                yield messages.SeedsRun(min(int(found[1]), total), total)
             self._export()
             yield self._progress._replace(executions=self._executions)
         elif line.startswith(_STATUS):
@@ -226,7 +231,9 @@ class Fuzzer(_GoProgram):
             yield from self._refusals()
 
     def _refusals(self) -> Iterator[Refused]:
-        if not self._is_ready or "process terminated without fuzzing" in self.output:
+        if not self._is_ready and (self.root / "skipped").exists():
+            yield Refused(self._skip(self.function), MissingError.exit_code)
+        elif not self._is_ready or "process terminated without fuzzing" in self.output:
             yield self.refusal("ended before it fuzzed")
         elif seed := _SEED.search(self.output):
             yield self.refusal(
@@ -248,10 +255,12 @@ class Fuzzer(_GoProgram):
         for group, count in status.get("counts", {}).items():
             if fingerprint := self._fingerprints.get(int(group)):
                 counts[fingerprint] += count
+        if self._is_warming:
+            yield messages.SeedsRun(min(status["seeds_run"], status["seeds"]), status["seeds"])
         has_tested = self._smallest or (self.root / "tested").exists()
         self._progress = self._progress._replace(
             slowest_s=float(status["slowest_s"]),
-            untested=None if has_tested else {"t.Skip ended all of them": self._executions},
+            untested=None if has_tested else {self._skip("every input"): self._executions},
         )
         yield self._progress._replace(executions=self._executions, counts=dict(counts))
         origin = messages.SEARCH
@@ -260,6 +269,13 @@ class Fuzzer(_GoProgram):
             yield from self._verdicts(status)
             origin = messages.IMPORTED if self._is_warming else messages.INITIAL
         yield messages.Coverage(int(status["edges"]), int(status["features"]), origin)
+
+    def _skip(self, what: str) -> str:
+        """Return the cause and the fix if the function or its inputs are skipped."""
+        file = self.root / "skipped"
+        message = reports.reason_in(file.read_text("utf-8", "replace")) if file.exists() else ""
+        fix = "provide what the test needs, or leave it out of the selection"
+        return f"{what}{remarks.SKIPPED}{message or 'it gives no reason'}; {fix}"
 
     def _occurrence(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
@@ -346,7 +362,8 @@ def stage_inputs(
         sha256 = hashlib.sha256(data).hexdigest()
         if sha256 not in seen:
             seen.add(sha256)
-            name = f"{_PREFIX}{len(seen):08d}"
+            suffix = "-seed" if is_needed is None else ""  # the hooks count these
+            name = f"{_PREFIX}{len(seen):08d}{suffix}"
             (cache / name).write_bytes(data)
             if is_needed is not None:
                 stored[name] = (sha256, is_needed)

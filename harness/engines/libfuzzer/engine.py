@@ -139,6 +139,6 @@ ENGINE = Engine(
     digest=digest,
     cover=_cover,
     not_coverable=_not_coverable,
-    capabilities=Capabilities(defers_seeds=True, stays_for_replays=True, memory_limit="engine"),
+    capabilities=Capabilities(stays_for_replays=True, memory_limit="engine"),
     not_exportable="an input for a libFuzzer binary",
 )

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import bisect
 import contextlib
 import hashlib
+import math
 import os
 import pathlib
 import random
@@ -12,8 +14,8 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
+from fuzzfarm.harness.workers.protocol.messages import SeedsRun
 from fuzzfarm.harness.workers.protocol.spec import Spec
 
 ADOPTION_S: Final = 3.0
@@ -38,16 +40,33 @@ class PrivateCorpus:
         """The SHA-256 and the time of each input that was published, by libFuzzer's name."""
         self._verdicts: dict[str, str] = {}
         self._has_copied = False
-        self.seeds = later_seeds.read(spec)
-        """The paths of the seeds that libFuzzer has not been given yet."""
         self._index = CorpusIndex(pathlib.Path(spec.index)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
+        self._copy(files, self.kept)
+        self._seed_sizes = _sizes_in(self.kept)
         if self._index is not None:
             verdicts = self._index.news()
             stored = pathlib.Path(spec.store).glob("?" * 64)
-            files += (it for it in stored if verdicts.get(it.name) not in (IDLE, SPENT))
-        self._copy(files, self.kept)
+            needed = (it for it in stored if verdicts.get(it.name) not in (IDLE, SPENT))
+            self._copy(needed, self.kept)
+
+    def seeds_after(self, executions: float) -> SeedsRun:
+        """Return the seeds that a process with all inputs has run when so many have begun.
+
+        libFuzzer runs the empty input first, and then the files from the smallest to the largest.
+        """
+        done = len(self._seed_sizes)
+        if executions < math.inf:
+            sizes = _sizes_in(self.kept)
+            ended = max(int(executions) - 2, 0)
+            if ended < len(sizes):
+                # Among files of one size, the order is unknown.
+                smaller = bisect.bisect_left(self._seed_sizes, sizes[ended])
+                seeds = bisect.bisect_right(self._seed_sizes, sizes[ended]) - smaller
+                ahead = bisect.bisect_right(sizes, sizes[ended]) - ended
+                done = smaller + max(seeds - ahead, 0)
+        return SeedsRun(done, len(self._seed_sizes))
 
     def add(self, data: bytes, folder: pathlib.Path) -> None:
         """Write an input to a folder, unless it is already known."""
@@ -71,8 +90,8 @@ class PrivateCorpus:
             shutil.copyfile(path, self._sample / path.name)
         return self._sample
 
-    def exchange(self, seeds: int = 0) -> None:
-        """Publish libFuzzer's new inputs. Give it the finds of other workers, and so many seeds."""
+    def exchange(self) -> None:
+        """Publish libFuzzer's new inputs, and give it the finds of other workers."""
         for file in sorted(self._found_names() - self._published.keys()):
             if len(file) == _SHA1_DIGITS:
                 self.publish(self.found / file)
@@ -83,9 +102,7 @@ class PrivateCorpus:
             news = self._index.news().items()
             new = [name for name, it in news if it in (NEEDED, CLAIMED) and name not in self._seen]
             self._copy((pathlib.Path(self._spec.store, name) for name in new), self.found)
-            portion = [self.seeds.popleft() for _ in range(min(seeds, len(self.seeds)))]
-            self._copy(map(pathlib.Path, portion), self.found)
-            self._has_copied = bool(new or portion)
+            self._has_copied = bool(new)
 
     def publish(self, path: pathlib.Path) -> None:
         """Hand a file that libFuzzer has written to the supervisor, if it is complete."""
@@ -130,3 +147,8 @@ class PrivateCorpus:
             with contextlib.suppress(OSError):  # another run has pruned it
                 if path.is_file():
                     self.add(path.read_bytes(), folder)
+
+
+def _sizes_in(folder: pathlib.Path) -> list[int]:
+    """Return the sizes of the files that libFuzzer runs, which are not empty, in their order."""
+    return sorted(filter(None, (entry.stat().st_size for entry in os.scandir(folder))))

@@ -25,7 +25,6 @@ from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.native import symbolizer
-from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Measured, Progress
 from fuzzfarm.harness.workers.protocol.spec import Spec
@@ -51,8 +50,6 @@ DEADLOCK_S: Final = 1.0
 """The sleep after which such a process is suspected of waiting for a lock that was left held."""
 SLOW_S: Final = 0.5
 """The duration from which an execution that the end of the run interrupts may be a hang."""
-MOST_SEEDS: Final = 3000
-"""The number of waiting seeds that libFuzzer is given in one exchange."""
 MAX_LOG_BYTES: Final = 1 << 20
 MAX_EMPTY_STARTS: Final = 3
 _NO_TRACE: Final = (
@@ -84,9 +81,10 @@ class _Worker:
         self._session: BinarySession | None = None
         self._events = collections.deque[Event]()
         """The failures that the fuzzing process has reported, and that are not judged yet."""
-        self._earlier_executions = self._logged_bytes = self._empty_starts = self._exchanged = 0
+        self._earlier_executions = self._logged_bytes = self._empty_starts = 0
         self._reported = 0
-        self._is_whole = True
+        self._seeds = self._inputs.seeds_after(0)
+        channel.send(self._seeds)
         self._reported_s = self._exchanged_s = 0.0
         self._load_s = self._credit_s = 0.0
         """The time that the whole corpus takes, and the fuzzing time since it last ran."""
@@ -98,7 +96,7 @@ class _Worker:
         try:
             with contextlib.suppress(_Stopped):
                 self._review_corpus()
-                while not self._is_stopping and not 0 <= self._spec.executions <= self._executions:
+                while not self._is_stopping and self._has_work:
                     self._fuzz_once()
         finally:
             self._report(is_last=True)
@@ -112,6 +110,15 @@ class _Worker:
     def _executions(self) -> int:
         return self._earlier_executions + (self._session.executions if self._session else 0)
 
+    @property
+    def _has_work(self) -> bool:
+        return bool(self._seeds.left) or not 0 <= self._spec.executions <= self._executions
+
+    def _count_seeds(self, executions: float) -> None:
+        if self._seeds.left:
+            self._seeds = self._inputs.seeds_after(executions)
+            self._channel.send(self._seeds)
+
     def _review_corpus(self) -> None:
         """Report the stored inputs that have become redundant, which libFuzzer never does."""
         if not (self._spec.measure and self._spec.load_s):
@@ -124,7 +131,7 @@ class _Worker:
     def _fuzz_once(self) -> None:
         """Run one process to its end, with the whole corpus if there is time for that."""
         is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.deterministic
-        is_whole = self._is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
+        is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
         self._inputs.keep([*self._inputs.found.iterdir()])
         if is_whole:
             self._measure_finds()
@@ -137,6 +144,7 @@ class _Worker:
                     code = self._follow(session, is_whole=is_whole)
                 finally:
                     if self._is_stopping:
+                        self._count_seeds(session.executions)
                         self._hand_over(session)
         finally:
             self._session, self._earlier_executions = None, self._executions
@@ -157,7 +165,7 @@ class _Worker:
         flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.deterministic)}
         flags |= {"report_slow_units": 1 << 30}
         if spec.executions >= 0:
-            flags["runs"] = spec.executions - self._executions
+            flags["runs"] = max(spec.executions - self._executions, 1)
         folders = [inputs.found, inputs.kept]
         if not is_whole:
             folders = [inputs.unmeasured / "new", inputs.sample(self._share(), self._chance)]
@@ -244,6 +252,8 @@ class _Worker:
             self._is_ready = True
             self._channel.send_ready()
             self._report()
+        if session.load_s is not None:  # only the processes after such a one get a sample
+            self._count_seeds(math.inf)
         for message in coverage:
             executions = self._earlier_executions + (message.executions or 0)
             self._channel.send(message._replace(executions=executions))
@@ -324,11 +334,8 @@ class _Worker:
         if now_s - self._reported_s >= driver.REPORT_S:
             self._report()
         if now_s - self._exchanged_s >= EXCHANGE_S:
-            done, self._exchanged = self._executions - self._exchanged, self._executions
             self._exchanged_s = now_s
-            # Seeds take up to half of the executions, and none while libFuzzer reads no folder.
-            is_reading = self._session is not None and self._is_whole
-            self._inputs.exchange(min(max(done, 0) // 2, MOST_SEEDS) if is_reading else 0)
+            self._inputs.exchange()
             if self._spec.store and (verdicts := self._inputs.take_verdicts()):
                 self._channel.send(Measured(verdicts, ()))
 
@@ -342,7 +349,6 @@ class _Worker:
         note = note_on_strength(
             self._binary, can_continue=verdicts.can_continue, fault=verdicts.fault
         )
-        note = "; ".join(filter(None, (note, later_seeds.note(len(self._inputs.seeds)))))
         counts = self._occurrences.take_counts()
         slowest_s = self._shared.slowest_s
         self._channel.send(Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note))

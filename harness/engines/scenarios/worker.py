@@ -8,7 +8,7 @@ import time
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
-from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import LEFT_OUT, Owed
 from fuzzfarm.harness.workers.protocol.messages import Evidence, Test
 from fuzzfarm.targets.toolkit import machine_load, remarks, scenario
 from fuzzfarm.targets.toolkit.kinds import Suite
@@ -66,7 +66,10 @@ class ScenarioWorker:
             failures = ()
             idle = True
         active_s = round(time.monotonic() - began_s, 3)
-        self._account((name,), str(result) if idle else "it ran to its end", is_tested=not idle)
+        is_tested = not (idle or str(result).startswith(LEFT_OUT))
+        self._account(
+            (name,), "it ran to its end" if is_tested else str(result), is_tested=is_tested
+        )
         self._channel.send(
             Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle)
         )

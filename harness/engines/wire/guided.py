@@ -47,6 +47,7 @@ class GuidedWireWorker:
         self._player: Player = loaded.adapter
         self._most_bytes = loaded.check.max_size_bytes
         self._deadly = frozenset(spec.deadly)
+        self._has_run_seeds = False
         self._shelf = CaseStore(spec, channel, self._most_bytes)
         self._restart_s = time.monotonic() + RESTART_S
         self._next_words = 0
@@ -66,6 +67,7 @@ class GuidedWireWorker:
         for data in self._shelf.begin():
             if (seed := _seed(data)) is not None:
                 self._search.take(seed, is_seed=True)
+        self._has_run_seeds = True
         for item in self._shelf.first():
             self._take(item)
         self._report(INITIAL)
@@ -96,7 +98,7 @@ class GuidedWireWorker:
             return None
         if self._deadly and hashlib.sha256(data).hexdigest() in self._deadly:
             return None
-        if dialog and 0 <= self._spec.executions <= self._runner.count:
+        if dialog and self._has_run_seeds and 0 <= self._spec.executions <= self._runner.count:
             self._shelf.send()
             self._runner.end()
         result, _ = self._runner.run(data)

@@ -10,7 +10,6 @@ sequences while the server handles the earlier ones.
 from __future__ import annotations
 
 import hashlib
-import itertools
 import pathlib
 import sys
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ from collections.abc import Iterator
 from fuzzfarm.harness.engines.wire.guided import GuidedWireWorker
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.corpus.seed_count import SeedCount
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.kinds import Wire
@@ -34,6 +34,8 @@ class WireWorker:
         if not isinstance(loaded.check, Wire):
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec = spec
+        self._channel = context.channel
+        self._deadly = frozenset(spec.deadly)
         self._graph = loaded.check.graph
         folders = loaded.subject.described.folders if loaded.subject.described else ()
         self._farm = (*spec.farm, *folders) if spec.farm else ()
@@ -47,7 +49,6 @@ class WireWorker:
 
         This never returns.
         """
-        deadly = frozenset(self._spec.deadly)
         is_needed = self._graph or self._guided is None
         # An unprintable byte takes up to six characters in the stored form.
         arguments = self._graph, self._spec.seed, self._most_bytes // 2, self._farm
@@ -55,22 +56,26 @@ class WireWorker:
         self._executions.begin()
         if self._guided is not None:
             self._guided.fuzz(source)
-        for data in itertools.chain(self._seeds(), source or ()):
-            if len(data) > self._most_bytes:
-                continue
-            if deadly and hashlib.sha256(data).hexdigest() in deadly:
-                continue
-            self._executions.run(data)
-            if self._executions.count == self._spec.executions:
+        for data in self._seeds():
+            self._run(data)
+        for data in source or ():
+            if 0 <= self._spec.executions <= self._executions.count:
                 break
+            self._run(data)
         self._executions.end()
+
+    def _run(self, data: bytes) -> None:
+        is_deadly = self._deadly and hashlib.sha256(data).hexdigest() in self._deadly
+        if len(data) <= self._most_bytes and not is_deadly:
+            self._executions.run(data)
 
     def _seeds(self) -> Iterator[bytes]:
         """Yield the job's initial inputs and seeds, except those that are not valid message
         sequences.
         """
         folders = [path for folder in self._spec.seeds for path in pathlib.Path(folder).glob("*")]
-        for path in (*map(pathlib.Path, self._spec.inputs), *sorted(folders)):
+        paths = [*map(pathlib.Path, self._spec.inputs), *sorted(folders)]
+        for path in SeedCount(self._channel, len(paths)).over(paths):
             data = path.read_bytes()
             try:
                 read(data)

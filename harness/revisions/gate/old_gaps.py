@@ -69,7 +69,8 @@ class OldGaps:
 
 def _key(item: Item) -> tuple[str, str, str]:
     """Return an item without the end of its reason, where paths and ports differ on the base."""
-    return item["kind"], item["name"], item["detail"].partition(": ")[0]
+    cause = "skip" if item.get("is_skip") else item["detail"].partition(": ")[0]
+    return item["kind"], item["name"], cause
 
 
 def broken_targets(change: Changes) -> set[str]:

@@ -15,7 +15,7 @@ import os
 import pathlib
 import stat
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.harness.workers.corpus.corpus_features import CorpusFeatures
@@ -126,6 +126,8 @@ class Backlog:
         names = [name for name in names[start:] + names[:start] if name not in self._seen]
         self.seeds = later_seeds.read(spec)
         """The paths of the seeds that have not run yet."""
+        self.on_seed: Callable[[], None] = lambda: None
+        """A function to call after each of them."""
         self._new_finds: collections.deque[str] = collections.deque()
         self._needed = collections.deque(name for name in names if verdicts.get(name) == NEEDED)
         self.features: CorpusFeatures | None = None
@@ -291,6 +293,8 @@ class Backlog:
                     yield item
                 if item.name in self._retried:
                     self._early_s -= now_s() - handed_s
+            if name is None:
+                self.on_seed()
         end_s = stopwatch.elapsed_s()
         self._rest_until_s = end_s + (end_s - began_s)
         if end_s >= self._save_at_s:

@@ -7,6 +7,8 @@ from typing import Final
 
 REPLAY_PASSED: Final = "it was replayed and passed"
 """The text by which event logs distinguish a kept input that passed from one that failed."""
+LEFT_OUT: Final = "left out: "
+"""The start of the result of a scenario that does not apply to its subject."""
 
 
 class Owed(enum.StrEnum):
@@ -19,6 +21,8 @@ class Owed(enum.StrEnum):
     """A Hypothesis test of a pytest suite, or a file whose tests pytest has not collected."""
     BROKEN_TESTS = "broken tests"
     """A file that pytest cannot collect, and was allowed to pass over. Its item is a `TEST`."""
+    EXAMPLES = "examples"
+    """The explicit examples of a test, which run first. Its item is a `TEST`."""
     SCENARIO = "scenario"
     """One scenario of a `Suite` check."""
     KEPT_INPUT = "kept input"

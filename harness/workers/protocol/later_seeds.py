@@ -24,8 +24,3 @@ def read(spec: Spec) -> collections.deque[str]:
     paths = collections.deque(path for text in texts for path in text.split("\0"))
     paths.rotate(spec.seed % max(len(paths), 1))
     return paths
-
-
-def note(left: int) -> str:
-    """Return the remark for a job that has not run all of its seeds yet, or ""."""
-    return f"{left:,} seeds have not run yet; give the run more time" if left else ""

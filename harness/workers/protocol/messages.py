@@ -144,6 +144,18 @@ class Coverage(NamedTuple):
     """The number of states and orders of steps that the job's state machines have had."""
 
 
+class SeedsRun(NamedTuple):
+    """This process has run `done` of its `total` seeds."""
+
+    done: int
+    total: int
+
+    @property
+    def left(self) -> int:
+        """The number of seeds that have yet to run."""
+        return self.total - self.done
+
+
 class FailureSeen(NamedTuple):
     """An execution failed in a way that is new to this worker, or with a smaller input than before.
 
@@ -329,6 +341,7 @@ Message = (
     | Over
     | Progress
     | Coverage
+    | SeedsRun
     | FailureSeen
     | FurtherInput
     | Judging

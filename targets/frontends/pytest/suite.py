@@ -30,6 +30,7 @@ from fuzzfarm.targets.support import unpatched
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.libraries import pytest_internals
 from fuzzfarm.targets.support.user_code import relocated
+from fuzzfarm.targets.toolkit.remarks import SKIPPED
 
 _ALWAYS: Final = (
     "--capture=no",
@@ -178,7 +179,7 @@ class TestSuite:
                 hint = (
                     f"options deselect {self._watcher.deselected} (see -m and -k, also in addopts)"
                 )
-            skipped = (f"{file} is skipped: {why}" for file, why in self._watcher.skipped.items())
+            skipped = (f"{file}{SKIPPED}{why}" for file, why in self._watcher.skipped.items())
             raise FarmError(
                 f"pytest {given}: no Hypothesis test among the {len(session.items)} collected "
                 f"tests: {self._first_broken() or next(skipped, hint)}"

@@ -58,6 +58,12 @@ class KitSubject:
         """The features, by the names that rules need."""
         return frozenset(map(features.name_in, features.declarations(self.features)))
 
+    @functools.cached_property
+    def required(self) -> tuple[Rule, ...]:
+        """The promises of a user's kit that need no feature, or only declared ones."""
+        rules = () if self.kit.is_built_in else self.kit.rules
+        return tuple(rule for rule in rules if self.declared.issuperset(rule.needs))
+
     def case(self, check: str, *, judges: bool = True) -> Case:
         """Return the record for a new test case."""
         rules = None if self.kit.is_built_in else self.kit.rules
@@ -176,6 +182,8 @@ class Kit(Declaration, abc.ABC):
         """Run one check on one input."""
         case = subject.case(check)
         attempts.record(case)
+        for rule in subject.required:
+            rule.require()
         self.play(case, subject, data)
 
     def call_check(self, case: Case, *arguments: object) -> None:
@@ -204,7 +212,7 @@ class Kit(Declaration, abc.ABC):
         """Return None if the code fits, and otherwise the error with a wrong answer, if any."""
         subject = KitSubject(self, sampler.code, shape, self.features())
         wrong = None
-        has_answered = False
+        has_answered = has_called = False
         for data in self.inputs.examples(SAMPLES):
             for check in self.checks:
                 case = subject.case(check)
@@ -217,6 +225,12 @@ class Kit(Declaration, abc.ABC):
                 if isinstance(error, Violation) and _is_exact(error.owed) and not wrong:
                     wrong = _wrong_answer(error, sampler.code)
                 has_answered |= any(call.result is not None for call in case.calls)
+                has_called |= bool(case.calls) or error is not None
+        if not has_called:
+            raise FarmError(
+                f"the kit {self.name} did not call the code for any of {SAMPLES} inputs: look for "
+                "an early return in its check, or correct its inputs"
+            )
         return wrong or (None if has_answered else MisfitError())
 
     def feature_class(self) -> type:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.workers.instrumentation import omissions
@@ -28,6 +29,16 @@ def report_left_out(suite: TestSuite, channel: Channel) -> None:
     for name, reason in suite.missing():
         kind = Owed.BROKEN_TESTS if suite.is_broken(name) else Owed.TEST
         channel.send(Evidence(kind, (name,), False, reason))
+
+
+def report_examples(suite: TestSuite, tests: Iterable[str], channel: Channel) -> None:
+    """Report the tests that have explicit examples. These are seeds, so the run owes them."""
+    for test in tests:
+        function = getattr(suite.item(test), "obj", None)
+        if count := len(getattr(function, "hypothesis_explicit_examples", ())):
+            cause = f"time ended before its seeds from @example ({count:,}) had all run"
+            detail = f"{cause}; give it more time, or use --executions N without a time limit"
+            channel.send(Evidence(Owed.EXAMPLES, (test,), False, detail))
 
 
 def must_fail(suite: TestSuite, test: str) -> bool:

@@ -106,9 +106,8 @@ class Tested:
         if self.inner is not None and self.inner.is_all_expected:
             self._leave_out("expected to fail: the test catches the failure of its @given function")
         elif explored or (self.inner is not None and self.searches):
-            skipped = next(iter(self.searches.values())).explorer.case.skipped
-            if skipped and self.executions >= SKIPS and not self.has_tested:
-                self._leave_out(f"skipped: {skipped}")
+            if self._skip and self.executions >= SKIPS:
+                self._leave_out(self._skip)
         elif ended.reason:
             self.note = ended.reason
             self.meant = ended.meant
@@ -124,6 +123,13 @@ class Tested:
         else:
             self.note = "Hypothesis ran no test cases for this test"
             self.over = True
+
+    @property
+    def _skip(self) -> str:
+        """The note for a test that has skipped and never passed, or ""."""
+        first = next(iter(self.searches.values()), None)
+        skipped = first.explorer.case.skipped if first and not self.has_tested else ""
+        return f"skipped: {skipped}" if skipped else ""
 
     def _leave_out(self, note: str) -> None:
         self.note = note
@@ -149,7 +155,7 @@ class Tested:
             active_s=round(self.active_s, 3),
             features=self.features,
             failures=tuple(sorted(failures)),
-            note=self.note or "; ".join(notes),
+            note=self.note or self._skip or "; ".join(notes),
             idle=bool(self.turns and not self.executions and not failures and not self.meant),
             has_died=self.has_died,
         )

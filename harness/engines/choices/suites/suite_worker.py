@@ -176,6 +176,8 @@ class SuiteEngine:
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
         objections.report_left_out(self._suite, self._channel)
+        if self._quotas is None:  # a shared budget passes over tests on purpose
+            objections.report_examples(self._suite, self._by_name, self._channel)
         self._load_corpus()
         for test in self._tests:
             self._report_test(test)

@@ -47,7 +47,6 @@ COUNTED_PER_S: Final = 1000
 REPORT_S: Final = 0.5
 MANY: Final = 200
 """The number of test cases after which at least one should have been valid."""
-REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
 class WorkerState:

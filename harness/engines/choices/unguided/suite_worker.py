@@ -139,6 +139,8 @@ class SuiteWorker:
         signal.signal(signal.SIGTERM, self._stop)
         process.begin()
         objections.report_left_out(self._suite, self._channel)
+        if self._quotas is None:  # a shared budget passes over tests on purpose
+            objections.report_examples(self._suite, self._tests, self._channel)
         self._sort(self._shelf.begin())
         self._sort(item.data for item in self._shelf.everything_due())
         for test in self._tests.values():

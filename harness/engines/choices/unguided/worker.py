@@ -17,7 +17,7 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import hypothesis_tests, revisions
+from fuzzfarm.targets.toolkit import hypothesis_tests, remarks, revisions
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
 if TYPE_CHECKING:
@@ -102,7 +102,7 @@ class CheckWorker:
             except HypothesisException as error:
                 raise FarmError(f"{process.spec.job}: Hypothesis rejects it: {error}") from error
             is_rejected = search.executions >= rounds.MANY and not search.has_tested
-            process.untested = {rounds.REJECTED: search.executions} if is_rejected else {}
+            process.untested = {remarks.ALL_REJECTED: search.executions} if is_rejected else {}
             self._replay(item.data for item in self._shelf.portion())
         self._leave()
 

@@ -51,6 +51,8 @@ type farmStatus struct {
 	Features   int         `json:"features"`
 	Found      int         `json:"found"`
 	Warming    bool        `json:"warming"`
+	Seeds      int         `json:"seeds"`
+	SeedsRun   int         `json:"seeds_run"`
 	Slowest    float64     `json:"slowest_s"`
 	Reports    [][2]int    `json:"reports,omitempty"`
 	Counts     map[int]int `json:"counts,omitempty"`
@@ -290,6 +292,9 @@ func (c *coordinator) farmHasDeferred() bool {
 // farmWarming holds the paths of the initial inputs that have no result yet, in their order.
 var farmWarming []string
 
+// farmSeeds is the number of seeds, which come first among the initial inputs.
+var farmSeeds int
+
 // farmPrint prints the statistics, unless it has just done so and nothing important has happened.
 func (c *coordinator) farmPrint(isForced bool) {
 	if farmFolder == "" {
@@ -298,15 +303,23 @@ func (c *coordinator) farmPrint(isForced bool) {
 	if farmPrinted.IsZero() {
 		for _, entry := range c.corpus.entries {
 			farmWarming = append(farmWarming, entry.Path)
+			if entry.IsSeed || strings.HasSuffix(entry.Path, "-seed") {
+				farmSeeds++
+			}
+		}
+		if 0 < c.opts.Limit && c.opts.Limit < int64(farmSeeds) {
+			c.opts.Limit = int64(farmSeeds)
 		}
 	}
 	isDue := time.Since(farmPrinted) > farmStatusInterval || len(farmNext.Added) > 200
 	isDue = isDue || farmNext.Judged
+	isDue = isDue || len(farmNext.Added) > 0 && c.warmupInputCount-c.warmupInputLeft == farmSeeds
 	if !isForced && !isDue && farmNext.Reports == nil && farmNext.Warming == c.warmupRun() {
 		return
 	}
 	status := farmNext
 	status.Executions, status.Found, status.Warming = c.count, c.interestingCount, c.warmupRun()
+	status.Seeds, status.SeedsRun = farmSeeds, c.warmupInputCount-c.warmupInputLeft
 	for _, counter := range c.coverageMask {
 		if counter != 0 {
 			status.Edges++

@@ -121,6 +121,20 @@ func farmFail(c *common) {
 	c.output = append(c.output, text...)
 }
 
+var farmFirstSkip sync.Once
+
+// farmSkip stores the log of the first test that skips, which Go prints only with -v.
+func farmSkip(c *common) {
+	if farmTimeout == 0 || farmFolder == "" {
+		return
+	}
+	farmFirstSkip.Do(func() {
+		c.mu.RLock()
+		defer c.mu.RUnlock()
+		os.WriteFile(farmFolder+"/skipped", c.output, 0o600)
+	})
+}
+
 // farmExiting runs in os.Exit.
 func farmExiting() {
 	if farmExecution.Load()%2 == 1 {

@@ -203,3 +203,15 @@ def test_each_separate_assertion_is_a_crash_that_replays_by_itself(farm: Farm) -
     (farm.project / "bugs").write_text("routing")
     assert farm.fuzz("replay", crashes["routing"]).code == 1
     assert farm.fuzz("replay", crashes["closing"]).code == 0
+
+
+@pytest.mark.integration
+@pytest.mark.nightly_cases("all")
+@pytest.mark.parametrize(("names", "code"), [("stormy", 0), ("calm stormy", 3)], ids=["one", "all"])
+def test_a_scenario_that_is_left_out_is_not_tested(farm: Farm, names: str, code: int) -> None:
+    leaves_out = f"    if name in {names.encode()}:\n        return 'left out: no rain here'\n"
+    text = TARGET.replace("data.split()\n", f"data.split()\n{leaves_out}")
+    (farm.project / "examples/scenes/__init__.py").write_text(text)
+    done = farm.fuzz("run", "scenes:play")
+    assert done.code == code, done.stdout + done.stderr
+    assert f"{2 - len(names.split())} of 2 scenarios" in done.stdout
