@@ -275,7 +275,7 @@ class Fuzzer(_GoProgram):
         file = self.root / "skipped"
         message = reports.reason_in(file.read_text("utf-8", "replace")) if file.exists() else ""
         fix = "provide what the test needs, or leave it out of the selection"
-        return f"{what}{remarks.SKIPPED}{message or 'it gives no reason'}; {fix}"
+        return f"{what}{remarks.SKIPPED}{message or 't.Skip gives no reason'}; {fix}"
 
     def _occurrence(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
