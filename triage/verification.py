@@ -6,11 +6,12 @@ import dataclasses
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes import rulings, stored_cases
+from fuzzfarm.harness.crashes import dismissal, rulings, stored_cases
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
+from fuzzfarm.harness.crashes.lifecycle import passes_needed
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.jobs import input_conversion, replay_cases
 from fuzzfarm.harness.jobs.plan import Job
@@ -73,6 +74,7 @@ def verify(
     case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
     crash = crashes.follow(home, crash)
+    times = max(times, passes_needed(crash.trials.values()))
     outcomes: list[ReplayOutcome] = []
     done = _of_examples(home, job, crash, times, outcomes)
     if done.trial.failed:
@@ -97,6 +99,14 @@ def verify(
         trial = dataclasses.replace(again.trial, failed=1, tries=again.trial.tries + 1)
         again = Verified(crashes.change(home, crash.id, lambda known: tried(known, trial)), trial)
     return dataclasses.replace(again, others=done.others, is_incomplete=is_fix)
+
+
+def judge_unfinished(home: Home, registry: Registry, crash: Crash, case: ReplayCase) -> Verified:
+    """Replay an input that a run has left unfinished, and store only the crash that it shows."""
+    job = replay_cases.job_of(case, registry, home)
+    _, _, others = _replayed(home, job, crash, crash.data, 1, [])
+    dismissal.set_aside(home, crash.id)
+    return Verified(crash, replay_cases.trial(job, 0, 1), tuple(others))
 
 
 def _converted(home: Home, job: Job, crash: Crash, first: ReplayOutcome) -> Crash:

@@ -42,7 +42,7 @@ PLATEAU = (
 )
 FAIL = (
     "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed, unfiled "
-    "(without an issue, or in a suite's scenario) or known (all). Add 'possible' to count a "
+    "(without an open issue, or in a suite's scenario) or known (all). Add 'possible' to count a "
     "package's possible bugs, too. Use 'nothing' to ignore all crashes."
 )
 SCALE = "Multiply the size of suite scenarios, such as those of kv:stress, by this factor."

@@ -101,6 +101,11 @@ class Crash:
         return self.is_open and (not self.trials or deciding(self.trials.values()).failed > 0)
 
     @property
+    def was_shown(self) -> bool:
+        """Whether any clean replay has ever failed."""
+        return any(trial.failed for trial in self.trials.values())
+
+    @property
     def scope(self) -> Scope:
         """The facts that its ID depends on in addition to the failure."""
         return Scope(self.target, self.package, self.example.own, self.example.owner)

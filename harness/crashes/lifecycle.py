@@ -12,6 +12,7 @@ from collections.abc import Iterable, Sequence
 
 from packaging.version import InvalidVersion, Version
 
+from fuzzfarm.harness.crashes import chance
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.crashes.packages import Packages
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
@@ -101,8 +102,8 @@ def state(
     last = ordered[-1]
     failing = [trial for trial in ordered if trial.failed]
     if not last.failed:
-        reliable = bool(failing) and failing[-1].failed == failing[-1].tries
-        return "fixed" if reliable and _is_later(last, failing, seen_s, seen_in) else "flaky"
+        is_enough = bool(failing) and last.tries >= passes_needed(failing)
+        return "fixed" if is_enough and _is_later(last, failing, seen_s, seen_in) else "flaky"
     if last.failed < last.tries:
         return "flaky"  # even after attempts that all passed, which were luck and not a fix
     before = [trial for trial in ordered if not trial.failed and _is_before(trial, last)]
@@ -111,6 +112,12 @@ def state(
     if any(_is_later(trial, failing[:-1], seen_s, seen_in) for trial in before):
         return "regressed"
     return "filed" if filed else "minimized" if minimized else "confirmed"
+
+
+def passes_needed(trials: Iterable[Trial]) -> int:
+    """Return how many replays must pass to rule out a failure at its latest rate."""
+    last = max((trial for trial in trials if trial.failed), key=_order, default=None)
+    return chance.replays_to_rule_out(last.failed, last.tries) if last else 1
 
 
 def deciding(trials: Iterable[Trial]) -> Trial:

@@ -178,7 +178,7 @@ class CrashFound(NamedTuple):
     same_as: str = ""
     """In a gate, the ID under which another target has reported a failure in the same line."""
     is_tracked: bool = False
-    """Whether it has an issue and is not from a suite, so that `--fail-on unfiled` tolerates it."""
+    """Whether it has an open issue and is not from a suite, as `--fail-on unfiled` requires."""
 
     @property
     def failed_again(self) -> bool:

@@ -43,14 +43,15 @@ def needs_verdict(crash: Crash, job: Job, fail_on: Collection[str]) -> bool:
         return False
     if not crash.trials:
         return True
-    if not any(trial.failed for trial in crash.trials.values()):
+    if not crash.was_shown:
         return False
     return "known" in kinds or (UNFILED in kinds and not is_tracked(crash, job))
 
 
 def is_tracked(crash: Crash, job: Job) -> bool:
-    """Return whether an issue stands in for the failure of a night. A scenario has to pass."""
-    return bool(crash.issues) and not job.usual_engine.capabilities.is_finite
+    """Return whether an open issue stands in for the failure of a night. A scenario has to pass."""
+    has_issue = any(not issue.closed for issue in crash.issues.values())
+    return has_issue and not job.usual_engine.capabilities.is_finite
 
 
 def _kinds(fail_on: Collection[str], *, is_accepted: bool, is_optional: bool) -> set[str]:

@@ -15,7 +15,9 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
+from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.jobs.replay_cases import ReplayCase
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
 from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.harness.support.home import Home, default_root, open_home
@@ -25,7 +27,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import safe
-from fuzzfarm.triage.verification import Verified, verify
+from fuzzfarm.triage.verification import Verified, judge_unfinished, verify
 
 _FAILING: Final = "failing"
 _REGRESSED: Final = "regressed"
@@ -36,7 +38,11 @@ _OPEN: Final = "open"
 @click.argument("crash_ids", nargs=-1, metavar="CRASH-ID...", shell_complete=completion.crashes)
 @click.option("--all", "everything", is_flag=True, help="Verify all stored crashes.")
 @click.option(
-    "--times", type=int, default=10, show_default=True, help="Replay each crash this many times."
+    "--times",
+    type=int,
+    default=10,
+    show_default=True,
+    help="Replay each crash this many times, or a rare one as often as its rate requires.",
 )
 @click.option(
     "--executions",
@@ -105,6 +111,9 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
         for selection in [on] if on else _selections(crash):
             try:
                 case = replay_cases.of_crash(crash, registry, selection)
+                if is_unfinished(crash.example.failure):
+                    fails[crash.id] = _judge(store, registry, crash, case, as_json=as_json)
+                    continue
                 done = verify(store, registry, crash, case, times, effort)
             except FarmError as refused:
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)
@@ -129,9 +138,20 @@ def _fails(done: Verified, fail_on: str, home: Home, registry: Registry) -> bool
     if fail_on == _OPEN:
         return True
     shown = [crashes.load(home, name) for name in done.others]
-    has_failed = any(trial.failed for trial in done.crash.trials.values())
-    if done.trial.failed or done.is_met_again or (has_failed and done.gap is None):
+    if done.trial.failed or done.is_met_again or (done.crash.was_shown and done.gap is None):
         shown.append(done.crash)
+    return any(entry.accepted is None for entry in entries(shown, registry))
+
+
+def _judge(
+    home: Home, registry: Registry, crash: Crash, case: ReplayCase, *, as_json: bool
+) -> bool:
+    """Replay an unfinished input, print the result, and return whether it is a crash."""
+    done = judge_unfinished(home, registry, crash, case)
+    result = f"it causes {', '.join(done.others)}" if done.others else "it passes"
+    line = f"{crash.id}  removed, because its input was only unfinished: {result}"
+    click.echo(json.dumps(_record(done)) if as_json else line)
+    shown = [crashes.load(home, name) for name in done.others]
     return any(entry.accepted is None for entry in entries(shown, registry))
 
 

@@ -235,10 +235,11 @@ class Findings:
         key = (suspect.job.selected.name, suspect.fingerprint)
         if known.settled:
             self._unshown.pop(key, None)
-        elif known.crash and suspect.may_be_rare and verdict.tries >= suspect.most_tries:
-            if suspect.replays > 1 or not known.is_retried:
+        elif known.crash and suspect.can_repeat and not suspect.regression:
+            has_time = verdict.tries >= suspect.most_tries
+            if has_time and (suspect.replays > 1 or not known.is_retried):
                 self._unshown[key] = verdict
-            known.is_retried = True
+            known.is_retried |= has_time
 
     def has_failing(self, kind: str, job: Job, fail_on: Collection[str]) -> bool:
         """Return whether a crash of this kind in the job makes the run fail."""

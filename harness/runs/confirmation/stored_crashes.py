@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Example
+from fuzzfarm.harness.crashes.lifecycle import passes_needed
 from fuzzfarm.harness.events.events import Evidence
 from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.jobs import input_conversion, replay_evidence
@@ -143,8 +144,13 @@ class StoredCrashes:
 
 
 def _replay_of(job: Job, crash: Crash, data: bytes) -> Suspect:
-    replays = chance.replays_to_rule_out(crash.example.failed, crash.example.tries)
-    return Suspect(job, "", UNSEEN, data, crash.id, stored=True, replays=replays)
+    suspect = Suspect(job, "", UNSEEN, data, crash.id, stored=True)
+    if not (crash.is_open and suspect.can_repeat):
+        return suspect
+    replays = passes_needed(crash.trials.values())
+    if rechecks.has_failed_on(crash, job):  # a pass would show that the earlier replay was lucky
+        replays = max(replays, chance.REPLAYS_FOR_EACH_OCCURRENCE)
+    return dataclasses.replace(suspect, replays=replays)
 
 
 def _still_fixed(crash: Crash, job: Job, unshown: Unshown) -> Crash:

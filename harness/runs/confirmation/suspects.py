@@ -73,10 +73,10 @@ class Suspect:
         return self.job.selected.check.reproduction_attempts(TRIES)
 
     @property
-    def may_be_rare(self) -> bool:
-        """Whether many replays may show a worker's failure. Suites and trials repeat their own."""
+    def can_repeat(self) -> bool:
+        """Whether many replays may look for a rare failure. Suites and trials repeat their own."""
         able = self.job.usual_engine.capabilities
-        return not (self.regression or able.is_finite or able.repeats_trials)
+        return not (able.is_finite or able.repeats_trials)
 
     @property
     def may_be_left_behind(self) -> bool:
