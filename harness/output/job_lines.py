@@ -131,6 +131,7 @@ def shared_lines(record: RunRecord) -> Iterator[str]:
 def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str]:
     """Yield what was left out, the jobs that could not run, and those that tested nothing."""
     problems = {job.partition("#")[0]: problem for job, problem in record.not_tested.items()}
+    details = {item["name"]: item["detail"] for item in record.items}
     remarks = []
     refusals = record.refusals()
     first: dict[str, str] = {}
@@ -147,7 +148,9 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
         alike = [other for other in checks if subject_of(other) == subject_of(job)]
         is_shared = len(alike) > 1 and all(problems.get(other) == problem for other in alike)
         name = subject_of(job) if is_shared else job
-        remarks.append((name, f"did not test its subject: {problem.text}"))
+        # The account adds whether the base of a gate skips the job too.
+        text = details.get(job, problem.text) if problem.is_skip else problem.text
+        remarks.append((name, f"did not test its subject: {text}"))
     remarks = list(dict.fromkeys(remarks))
     lines = [*record.omissions.lines()]
     if record.rows and not is_verbose:

@@ -45,6 +45,7 @@ class Junit:
         self._descriptions: dict[str, CrashTold] = {}
         self._results: list[tuple[str, ET.Element, SuiteTestFinished | JobFinished]] = []
         """The cases whose results depend on which crashes turn out to be old."""
+        self._problems: list[tuple[str, ET.Element, JobNotTested]] = []
         self._items: tuple[Item, ...] = ()
 
     def receive(self, envelope: Envelope) -> None:
@@ -66,14 +67,12 @@ class Junit:
             case JobRefused(message=message):
                 _fill(self._add(job, job, 0.0), [], message, skipped=True)
             case JobNotTested() as problem:
-                case = self._add(job, "tested its subject", 0.0)
-                ET.SubElement(
-                    case, "error", type=_safe(problem.reason), message=_safe(problem.text)
-                )
+                self._problems.append((job, self._add(job, "tested its subject", 0.0), problem))
             case Accounted(items=items):
                 self._items = items
             case RunFinished() as run:
                 self._add_gaps()
+                self._settle_problems()
                 if self._is_gate and run.stop_reason.is_cut_short:
                     case = self._add("gate", "ran to its end", run.wall_s)
                     ET.SubElement(case, "error", type="not tested", message="it was cut short")
@@ -94,6 +93,17 @@ class Junit:
             if item["exit_code"] not in (0, INTERRUPTED) and not has_case:
                 case = self._add(item["job"] or item["kind"], item["name"], 0.0)
                 ET.SubElement(case, "error", type="not tested", message=_safe(item["detail"]))
+
+    def _settle_problems(self) -> None:
+        """Give each untested job an error, unless the base of a gate skips it too."""
+        tolerated = {it["name"] for it in self._items if it.get("is_skip") and not it["exit_code"]}
+        for job, case, problem in self._problems:
+            if job in tolerated:
+                _fill(case, [], problem.text, skipped=True)
+            else:
+                ET.SubElement(
+                    case, "error", type=_safe(problem.reason), message=_safe(problem.text)
+                )
 
     def _settle(
         self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, run: RunFinished
