@@ -23,6 +23,8 @@ from fuzzfarm.harness.failures.ownership import is_standard
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
+from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.foreign_folders import USUAL, own_files
 from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 from fuzzfarm.targets.support.user_code import project_root
@@ -151,7 +153,7 @@ def _of_python(job: Job, kit: Files) -> _Sides:
         paths = source_digest.paths_of(subject.package, modules, tuple(folders))
         roots += (path for path in paths if not is_standard(path.stem, str(path)))
     named = _harness_of(job)
-    declared = described.settings.get("tested", ()) if described else subject.instrument
+    declared = HarnessSettings.of_subject(subject).tested if described else subject.instrument
     tested = {name.rpartition(".")[2] for name in declared}
     if named:
         named += (root for root in roots if "help" in root.stem and root.stem not in tested)
@@ -180,13 +182,12 @@ def _of_program(program: ProgramSettings, kit: Files) -> _Sides:
 
 def _of_binary(job: Job) -> _Sides:
     """Return the sides from the sources, because the binary of a fuzz target contains both."""
-    described = job.selected.subject.described
     settings = CommonSettings.of_subject(job.selected.subject)
     harness = _harness_of(job)
     if settings.compiled:
         files = [*map(pathlib.Path, settings.compiled), *_sources(harness, _LOCKS)]
     else:
-        module = described.settings.get("module") if described else None
+        module = GoSettings.of_subject(job.selected.subject).module
         folders = settings.sources or [str(module or project_root())]
         files = _sources(map(pathlib.Path, folders), (*_SOURCES, *_LOCKS))
     if is_plain := not harness:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from fuzzfarm.harness.events.events import Event, JobFinished, JobNotTested, Progress, RunStarted
 from fuzzfarm.harness.events.records import rule_counts
 from fuzzfarm.harness.events.stop_reason import StopReason
+from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
@@ -222,6 +223,10 @@ def run_finished(
     if not reason.is_error:
         base = yield from base_verdicts.compared(findings, options, excused)
     failing = verdicts.failing(found, options.fail_on, {*excused, *base.old, *base.unsettled})
+    if reason is StopReason.INTERRUPTED and options.compare_with_base is None:
+        # The user has chosen not to wait for the replay of a failure that a worker has seen.
+        unjudged = verdicts.unjudged(found, options.fail_on)
+        failing += [name for name in unjudged if not is_unfinished(findings.failure_of(name))]
     end = verdicts.finished(
         found,
         reason.stored(error),

@@ -121,5 +121,5 @@ def test_glue_is_built_and_shows_its_stored_crash(tmp_path, language):
     (glue,) = (path for path in farm.project.rglob("*.*") if "fuzzfarm 1 " in path.read_text())
     programs.replace(glue, "fuzzfarm 1 ", "fuzzfarm 2 ")  # the changelog's upgrade step
     done = farm.fuzz("run", "sql:total", "--executions", "1", "--jobs", "1")
-    assert (done.code, "0 new crashes, 1 known" in done.stdout) == (0, True), done.stdout
+    assert (done.code, "0 new crashes, 1 known" in done.stdout) == (1, True), done.stdout
     assert open_crash_of(farm, old).id == old.id

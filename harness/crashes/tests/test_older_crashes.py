@@ -109,7 +109,7 @@ def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
     for kind, data in MINIMAL_INPUTS.items():
         (tmp_path / "seeds" / kind).write_bytes(data)
     done = farm.fuzz("run", "canary", "--seeds", "seeds", "--executions", "20", "--jobs", "1")
-    assert done.code == 0, done.stdout
+    assert done.code == 1, done.stdout
     assert "0 new crashes, 3 known" in done.stdout
 
 

@@ -181,11 +181,14 @@ class Case:
     """Whether the last call is running, or has raised an exception that is no rejection."""
     has_right_answer: bool = False
     """Whether some result was exactly the value that it owed."""
+    asked: set[str] = dataclasses.field(default_factory=set)
+    """The names of the rules that the check has asked for."""
 
     def judges(self, rule: Rule) -> bool:
         """Return whether a rule applies. Raise ValueError if nothing could ever switch it on."""
         if rule.needs and self.rules is not None and rule not in self.rules:
             raise ValueError(f"the rule {rule.name} is missing from `rules`")
+        self.asked.add(rule.name)
         return self.declared is not None and all(name in self.declared for name in rule.needs)
 
     def call(

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import functools
 import inspect
 from collections.abc import Iterable, Mapping, Sequence
@@ -21,7 +23,7 @@ from fuzzfarm.targets.kit.timeline import Timeline
 from fuzzfarm.targets.toolkit.explanations import Explanation
 from fuzzfarm.targets.toolkit.program.operations import CLOSE, NEW, OPEN, Interface, Operation
 from fuzzfarm.targets.toolkit.program.stand_ins import RemoteObject
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.rules import Rule, counts
 from fuzzfarm.targets.toolkit.scripts import block
 
 _RESERVED: Final = (NEW, OPEN, CLOSE)
@@ -120,6 +122,28 @@ class ObjectKit(Kit):
             player.close()
         if case.calls[0].error is None:  # the code need not accept every configuration
             self.call_check(case, [*case.calls])
+            self._count_forestalled(case, subject)
+
+    def _count_forestalled(self, case: Case, subject: KitSubject) -> None:
+        """Count the promises that the object has kept by its earlier answers.
+
+        A correct limiter never comes to owe a denial beyond twice its limit. The history has
+        tested that promise if it would arise for an object that repeats its first answers.
+        """
+        waiting = [rule for rule in subject.required if not counts.get(rule.name)]
+        if not waiting or case.declared is None:
+            return
+        other = subject.case(case.check, judges=False)
+        firsts = {call.operation: call.result for call in reversed(case.calls)}
+        calls = [
+            dataclasses.replace(call, case=other, result=firsts[call.operation])
+            for call in case.calls
+        ]
+        with contextlib.suppress(Exception):  # the check need not expect such answers
+            self.checks[case.check](calls)
+        for rule in waiting:
+            if rule.name in other.asked:
+                rule.count()
 
     def send(self, subject: KitSubject, data: bytes) -> Sequence[Step]:
         """Return the lines of the history with their answers."""

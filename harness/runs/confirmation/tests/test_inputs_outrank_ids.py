@@ -98,7 +98,8 @@ def edit(farm, name, old, new):
 
 def run(farm, selection, code, executions=0):
     executions = executions or (150 if selection.startswith("tests") else 2000)
-    done = farm.fuzz("run", selection, "--jobs", "1", f"--executions={executions}", "--seed", "1")
+    options = ("--jobs", "1", "--seed", "1", "--fail-on", "new,regressed")
+    done = farm.fuzz("run", selection, f"--executions={executions}", *options)
     assert done.code == code, done.stdout + done.stderr
     return done.stdout + done.stderr
 

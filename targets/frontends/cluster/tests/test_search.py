@@ -73,7 +73,7 @@ def test_a_crash_is_shrunk_once_and_later_fixed(farm):
     assert [step.action for step in schedule.steps] == ["kill"]
 
     again = farm.fuzz("run", "cluster@mine", "--executions", "1")
-    assert (again.code, "known, confirmed" in again.stdout) == (0, True)
+    assert (again.code, "known, confirmed" in again.stdout) == (1, True)
     assert "to confirm and shrink" not in again.stdout
     assert farm.triage("minimize", crash).code == 0
     assert OPERATIONS in farm.triage("show", crash).stdout

@@ -3,6 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.kit.api.tests import samples
 
 KIT = '''"""Doubling."""
 from fuzzfarm import Equals, FunctionKit, Holds, Rule
@@ -57,3 +58,19 @@ def test_each_required_promise_needs_an_input(tmp_path, selection, first, second
     farm = Farm(tmp_path / "home", tmp_path)
     done = farm.fuzz("run", f"doubling{selection}", "--executions", "30", "--jobs", "1")
     assert (done.code, words in done.stdout + done.stderr) == (code, True), done
+
+
+@pytest.mark.integration
+def test_an_object_keeps_a_promise_that_its_answers_prevent_from_arising(tmp_path):
+    (tmp_path / "kits/limiter").mkdir(parents=True)
+    kit = samples.OF_GUIDE["fuzz_targets/limiter/__init__.py"]
+    # A sliding window never gets to twice its limit, and no history lasts for a year.
+    never = "call.time_ms > 4e10 and call.owes(YEAR, Equals(True))\n        asked.append"
+    kit = kit.replace("asked.append", never).replace("rules=[", "rules=[YEAR, ")
+    kit = kit.replace("SLACK_MS = ", 'YEAR = Rule("year", "It lasts.", SOURCE)\nSLACK_MS = ')
+    (tmp_path / "kits/limiter/__init__.py").write_text(kit)
+    (tmp_path / "limits.py").write_text(samples.CODE)
+    (tmp_path / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["kits"]\n')
+    farm = Farm(tmp_path / "home", tmp_path)
+    done = farm.fuzz("run", "limiter@limits:Log", "--executions", "200", "--jobs", "1")
+    assert (done.code, "judged by the promise year;" in done.stdout) == (3, True), done
