@@ -79,7 +79,7 @@ def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     project.run(1)
     (crash,) = project.farm.crashes
     assert project.farm.triage("minimize", crash).code == 0
-    assert "fails the first trial call" in project.run(3)
+    assert "fails the first trial call" in project.run(1)
     test = project.farm.project / "test_exported.py"
     exported = project.farm.triage("export", crash, "--format", "pytest")
     assert exported.code == 0, exported.stderr

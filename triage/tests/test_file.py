@@ -256,7 +256,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
 def test_an_uncertain_crash_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     """This covers new and flaky crashes, and targets that fail on purpose."""
     new = desk.seen(1, tries=0, failed=0)
-    flaky = desk.seen(2, tries=3, failed=1)
+    flaky = desk.seen(2, tries=3, failed=0)
     canary = desk.seen(3, target="canary", check="sing")
     code, out, _ = desk.file()
     assert (code, desk.ours) == (0, [])
@@ -266,8 +266,14 @@ def test_an_uncertain_crash_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     desk.file(new.id, flaky.id[:12], canary.id)
     assert len(desk.ours) == 3
     bodies = [issue["body"] for issue in desk.hub.issues.values()]
-    assert any("failed 1 of 3 times" in text for text in bodies)
     assert any("not replayed yet" in text for text in bodies)
+
+
+def test_a_crash_that_only_some_replays_show_is_filed(desk: Desk) -> None:
+    desk.seen(2, tries=3, failed=1)
+    assert desk.file()[0] == 0
+    (issue,) = desk.hub.issues.values()
+    assert "failed 1 of 3 times" in issue["body"]
 
 
 DEATH = Failure("death", "SIGSEGV", frames=(Frame("redis.native", "read", 3),))

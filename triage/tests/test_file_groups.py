@@ -254,7 +254,7 @@ def test_a_crash_that_an_older_version_listed_for_a_weak_clue_stays_listed(desk)
 @pytest.mark.integration
 def test_private_and_unconfirmed_crashes_are_in_no_issue(desk):
     public = [member(desk.home, name).id for name in ("hget", "zscore")]
-    private, flaky = member(desk.home, "del", check="gone"), member(desk.home, "set", failed=1)
+    private, flaky = member(desk.home, "del", check="gone"), member(desk.home, "set", failed=0)
     assert sorted(filed(desk)) == ["create", "private"]
     assert listed(desk) == public
     sent = json.dumps(desk.hub.issues)

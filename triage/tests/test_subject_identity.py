@@ -237,7 +237,7 @@ def test_all_commands_follow_a_subject(tmp_path):
     copy = Farm(tmp_path / "copy", root)
     assert copy.triage("minimize", raised, "--jobs", "1").code == 0
     assert copy.crashes[raised]["state"] == "minimized"
-    assert farm.fuzz("run", "path:contain", *SHORT).code == 0
+    assert farm.fuzz("run", "path:contain", *SHORT, "--fail-on", "new,regressed").code == 0
     assert farm.crashes.keys() == before.keys()
     (history,) = farm.home.glob("corpus/path/.claims/*/.*static*.history")
     assert len(json.loads(history.read_text())["runs"]) == 2

@@ -117,7 +117,7 @@ def test_tests_run_in_the_project_and_so_does_triage(project):
     assert command(project, f"fuzz replay {crash}").returncode == 1
     assert command(project, f"triage minimize {crash}").returncode == 0
     assert "sqlparse/__init__.py" in command(project, "fuzz coverage tests/").stdout
-    assert command(project, "fuzz gate tests/ --executions 100").returncode == 0, "it is known"
+    assert command(project, "fuzz gate tests/ --executions 100").returncode == 1, "it has no base"
     (project / "src/sqlparse/__init__.py").write_text("def parse(number): pass\n")
     assert "fixed" in command(project, f"triage verify {crash}").stdout
     assert files_of(project / ".venv") == before

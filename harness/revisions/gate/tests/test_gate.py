@@ -31,18 +31,13 @@ FAILING = """
         return subject
 """
 FLAKY = """
-    import pathlib
     from fuzzfarm.targets.toolkit import resource
 
     def make():
-        times = pathlib.Path("times")
         def subject(data):
             if data[:1] == b"F":
                 if resource.every == 1:  # a clean process
-                    with times.open("a") as file:
-                        file.write(".")
-                    if len(times.read_text()) == 3:
-                        return
+                    return
                 raise KeyError("now and then")
         return subject
 """
@@ -112,7 +107,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     assert f"{crash}  new, confirmed (reproduced 5/5)" in done.stdout
     assert crash in junit.read_text(encoding="utf-8")
     assert "failed: 1 new crash, 0 known" in done.stdout
-    assert "flaky, so it does not fail the gate" in done.stderr
+    assert "flaky, because it passes in every clean replay" in done.stderr
     replay = next(line for line in done.stdout.splitlines() if "fuzz replay" in line)
     assert farm.fuzz(*replay.split()[1:]).code == 1
     assert farm.crashes == {}

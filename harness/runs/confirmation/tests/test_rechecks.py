@@ -47,7 +47,8 @@ def state(farm: Farm) -> str:
 @pytest.mark.nightly
 def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     """This needs neither a version number nor a command between the runs."""
-    assert run(rows) == 0
+    news = ("--fail-on", "new,regressed")
+    assert [run(rows), run(rows, *news)] == [1, 0]
     assert state(rows) == "confirmed"
     write(rows, MENDED)
     done = rows.fuzz("run", "rows", "--executions", "30")
@@ -60,16 +61,16 @@ def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     assert done.code == 1
     assert " regressed, confirmed " in done.stdout
     assert "0 new crashes, 1 regressed; " in done.stdout
-    assert run(rows) == 0  # the return has been reported
+    assert run(rows, *news) == 0  # the return has been reported
     assert state(rows) == "regressed"
 
     write(rows, MENDED)
     assert run(rows) == 0
     write(rows, BUG)
     assert rows.triage("verify", "--all", "--times", "1").code == 1
-    assert [run(rows), run(rows)] == [1, 0]  # only a run's own report counts
+    assert [run(rows, *news), run(rows, *news)] == [1, 0]  # only a run's own report counts
     assert rows.triage("keep", *rows.crashes).code == 0
-    assert run(rows) == 1  # a regression input fails until it is fixed
+    assert run(rows, *news) == 1  # a regression input fails until it is fixed
 
 
 @pytest.mark.nightly
@@ -98,15 +99,16 @@ def test_a_replay_reports_its_result_as_json(rows: Farm) -> None:
 
 @pytest.mark.integration
 def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
-    """A known crash fails a run only on request.
+    """A known crash is tolerated only on request.
 
     An invalid value is rejected with the valid ones.
     """
-    assert run(rows, "--fail-on", "new, known") == 1
+    assert run(rows) == 1
+    assert run(rows, "--fail-on", "new, regressed") == 0
     assert run(rows, "--fail-on", "nothing") == 0
     done = rows.fuzz("run", "rows", "--executions", "30", "--fail-on", "old")
     assert done.code == 2
-    assert "new, regressed, known, possible, or the word 'nothing'" in done.line
+    assert "new, regressed, unfiled, known, possible, or the word 'nothing'" in done.line
 
 
 def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None:
