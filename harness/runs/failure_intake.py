@@ -19,7 +19,7 @@ from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.resource_growth import Growth
-from fuzzfarm.harness.runs.confirmation.suspects import Suspect, Verdict
+from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, Suspect, Verdict
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
@@ -120,7 +120,7 @@ class FailureIntake:
             self._findings.count(job, {fingerprint: 1})
             running.totals.failures[fingerprint] += 1
             return None
-        self._findings.resume(job, data, None)  # it is a crash only if it fails in a replay
+        self._findings.resume(job, data, UNSEEN)  # it is a crash only if it fails in a replay
         problem = timer_problem(death.cause)
         running.totals.untested[problem] += 1
         count = running.totals.untested[problem]

@@ -23,7 +23,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.support import signals
-from fuzzfarm.targets.support.platform import host, procfs
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
@@ -161,7 +161,7 @@ def _factors(pattern: Pattern, limit_bytes: int) -> Iterator[float]:
 
 def _replays_cpu_s() -> float:
     """Return the CPU seconds that the descendants of this process have used, dead or alive."""
-    return sum(os.times()[2:4]) + procfs.cpu_s(host.descendants(os.getpid()), with_reaped=True)
+    return sum(os.times()[2:4]) + host.descendants_cpu_s(os.getpid())
 
 
 def _linear_s(

@@ -79,8 +79,8 @@ def test_inputs_of_the_canary_fail_for_the_reason_known(canary: Canary) -> None:
 
 
 def test_a_second_run_knows_the_crashes(canary: Canary) -> None:
-    """The second run exits with code 0, reports the crashes as known, and raises their counts."""
-    assert canary.again.code == 0, canary.again.stdout
+    """The second run fails too, reports the crashes as known, and raises their counts."""
+    assert canary.again.code == 1, canary.again.stdout
     again = named(canary.again)
     assert f"0 new crashes, {len(again)} known" in canary.again.stdout
     assert set(again) == set(canary.count)
@@ -184,7 +184,7 @@ def test_a_failure_from_leaked_state_is_flaky(farm: Farm) -> None:
     assert done.code == 0, done.stdout
     (record,) = farm.crashes.values()
     assert record["state"] == "flaky"
-    assert record["reproduced"] == "0/3"
+    assert record["reproduced"] == "0/100"
     assert "0 new crashes, 0 known, 1 flaky" in done.stdout
     (found,) = farm.said("CrashFound")
     assert found["state"] == "flaky"

@@ -123,6 +123,17 @@ def test_a_private_crash_is_not_minimized_in_public(words, tmp_path):
 
 
 @pytest.mark.nightly
+def test_a_known_crash_fails_each_night_until_it_has_its_issue(words, hunt, tmp_path):
+    second = start(words, tmp_path / "second", hunt, **ONLY_SEEDS).wait()
+    assert (second.outputs["code"], second.outputs["new-crashes"]) == ("1", "0")
+    issue = {"number": 1, "url": "", "time_s": 1.0}
+    numbers = {crash.id: {"a/b": issue} for crash in artifacts.crashes(second.farm)}
+    (second.kept / "issues").mkdir()
+    (second.kept / "issues/numbers.json").write_text(json.dumps(numbers))
+    assert start(words, tmp_path / "third", second, **ONLY_SEEDS).wait().outputs["code"] == "0"
+
+
+@pytest.mark.nightly
 def test_a_fixed_hang_is_verified(tmp_path):
     hangs = WORDS.replace('raise ValueError("an ordinary bug")', "while True: pass")
     files = {

@@ -200,7 +200,7 @@ def entry_of(path):
 def test_rulings_are_read_as_they_were(new_home, data):
     kinds = [typing.get_args(it)[0] for it in typing.get_type_hints(rulings.Rulings).values()]
     ids = {f"{kind.__name__}.{name}": CRASH_IDS for kind in kinds for name in ("crash", "into")}
-    ids["AcceptedCause.group"] = CRASH_IDS
+    ids["AcceptedMember.group"] = CRASH_IDS
     ids["Dismissed.time"] = st.datetimes().map(str)
     decided, place = data.draw(values_of(rulings.Rulings, ids)), new_home().root
     rulings.write(place, decided)

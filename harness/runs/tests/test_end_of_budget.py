@@ -215,7 +215,8 @@ def test_a_hang_that_began_before_the_end_is_found(farm):
 def test_a_slow_input_that_passes_is_no_crash(farm):
     selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)")
     done = run_until_marked(farm, selection, "-timeout=60")
-    assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr
+    assert (done.code, farm.crashes) == (3, {}), done.stdout + done.stderr
+    assert "it ran only 1 of 2 seeds" in done.stdout
 
 
 @pytest.mark.integration

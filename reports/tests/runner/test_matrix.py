@@ -37,6 +37,8 @@ def test_the_matrix_of_fuzz_init_is_planned_merged_and_published(repository):
         assert "IndexError" in Checkout(repository, found).follow(text)
     assert list(Checkout(repository, found).import_artifacts(found)) == [issue["title"]]
 
+    assert failed(repository.run(workflow)) == set(), "the crash has its issue"
+
     request = repository.pull_request(workflow, FIX)
     assert (list(request.jobs), failed(request)) == (["gate"], set())
     assert request.jobs["gate"].outputs["corpus"] == "restored"

@@ -76,6 +76,9 @@ class Platform(Protocol):
     def descendants(self, pid: int) -> list[int]:
         """Return the descendants of a process, each before its own children."""
 
+    def descendants_cpu_s(self, pid: int) -> float:
+        """Return the CPU seconds of a process's living descendants, and of those they reaped."""
+
     def states(self, pids: Iterable[int], without: int = 0) -> set[str]:
         """Return the states of the processes' threads, except that of the thread `without`."""
 

@@ -73,6 +73,12 @@ def descendants(pid: int) -> list[int]:
     return guardian.descendants(pid)
 
 
+def descendants_cpu_s(pid: int) -> float:
+    from fuzzfarm.targets.support.platform import procfs
+
+    return procfs.cpu_s(descendants(pid), with_reaped=True)
+
+
 def states(pids: Iterable[int], without: int = 0) -> set[str]:
     from fuzzfarm.targets.support.platform import procfs
 

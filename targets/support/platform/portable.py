@@ -111,6 +111,14 @@ def descendants(pid: int) -> list[int]:
     return _below([pid], is_recursive=True)
 
 
+def descendants_cpu_s(pid: int) -> float:
+    used_s = 0.0
+    for descendant in descendants(pid):
+        with contextlib.suppress(*_GONE):
+            used_s += sum(psutil.Process(descendant).cpu_times()[:4])
+    return used_s
+
+
 def _below(roots: Iterable[int], *, is_recursive: bool) -> list[int]:
     found: list[int] = []
     for pid in roots:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -118,13 +119,12 @@ def check_both_at_once(farm: Farm, name: str, *arguments: str, jobs: int = 1) ->
     """Check with one gate that the library's bug is old, and that an added one is new.
 
     Both raise IndexError in one function, and the base fails for the input of the new one too.
-    Each further job finds both bugs again, and its copy of the new one counts as known.
+    Each further job finds both bugs again, under IDs of its own.
     """
     edit(farm.project / name, "    return", "    text[0]\n    return")
     done = gate(farm, *arguments)
     assert done.code == 1, done
-    known = f"{jobs - 1} known, " if jobs > 1 else ""
-    assert f"failed: 1 new crash, {known}{jobs} old" in done.stdout, done
+    assert re.search(rf"failed: {jobs} new crash(es)?, {jobs} old", done.stdout), done
     assert "as new, because" not in done.stderr, done
 
 
