@@ -224,7 +224,9 @@ class UnjudgedInputs:
         for data, failure in inputs.items():
             # Another hang would take the whole time limit, and could not change the verdict.
             if not has_hang or (failure is not None and failure.kind != "hang"):
-                self._findings.resume(running.job, data, failure)
+                # A job that cannot go on is reported with its own cause.
+                unknown = UNSEEN if running.refused else None
+                self._findings.resume(running.job, data, failure or unknown)
 
     def _interrupted(self, running: RunningJob) -> bytes | None:
         """Return the last input of a stopped worker if it was slow, or if it ended the worker."""

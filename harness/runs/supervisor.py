@@ -34,6 +34,7 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.events.stop_reason import StopReason
+from fuzzfarm.harness.failures.unfinished import is_unfinished
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
@@ -138,6 +139,9 @@ class Supervisor:
             self._slots.close()
             abandoned = self._trials.abandon()
             self._collector.close()
+        if self._stop.requested and verdicts.failing(self._findings.found, self._options.fail_on):
+            # A user who stops at a finding has not waited for an input that was merely slow.
+            abandoned = [it for it in abandoned if not is_unfinished(it.failure)]
         # A failure that had no time for its replay is stored too, as an unconfirmed crash.
         yield from self._envelopes([*self._findings.settle(), *self._findings.judge(abandoned)])
         yield from self._conclude(reason, error)

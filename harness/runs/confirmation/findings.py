@@ -33,6 +33,7 @@ from fuzzfarm.harness.output.crash_description import (
     describe,
     early_title,
     has_choices,
+    preview,
     replay_command,
 )
 from fuzzfarm.harness.output.group_description import cause_of
@@ -372,6 +373,11 @@ class Findings:
                 name, detail = shown.own_error
                 yield suspect.job, Evidence(Owed.CHECK, (name,), False, detail)
             is_open = not verdict.tries and suspect.failure is not UNSEEN
+            refusal = verdict.outcome.refused if verdict.outcome else None
+            if is_open and refusal and unfinished.is_unfinished(suspect.failure):
+                name = f"the input {preview(suspect.data, suspect.job.selected.found.name)}"
+                yield suspect.job, Evidence(Owed.FINDING, (name,), False, refusal)
+                continue
             if suspect.regression and not verdict.failed and not is_open:
                 continue
             name = suspect.fingerprint or verdict.fingerprint or suspect.failure.about

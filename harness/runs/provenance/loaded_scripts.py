@@ -32,6 +32,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.foreign_folders import Foreign, own_files
 from fuzzfarm.targets.support.inventory import roles
 from fuzzfarm.targets.support.user_code import corpus_name, project_root
 from fuzzfarm.targets.toolkit.servers import loaded_files
@@ -79,7 +80,7 @@ class LoadedScripts:
         try:
             return frozenset(self._root / name for name in git.unignored_files(self._root))
         except git.GitError:
-            return frozenset(_files_below(self._root))
+            return frozenset(own_files(self._root, reasons=Foreign.HIDDEN | Foreign.INSTALLED))
 
     @property
     def may_be_generated(self) -> bool:
@@ -242,9 +243,3 @@ def _reason(selected: Selected, outputs: Sequence[tuple[pathlib.Path, Freshness]
     if builder.own_build(selected) is None:
         return f"a job ran a stale {name}: rebuild it, or {add_build}"
     return f"a job ran a stale {name}: correct the `build` of {subject}, which did not update it"
-
-
-def _files_below(root: pathlib.Path) -> Iterable[pathlib.Path]:
-    for folder, folders, names in os.walk(root):
-        folders[:] = [name for name in folders if name[0] != "." and name not in _INSTALLED]
-        yield from (pathlib.Path(folder, name) for name in names)
