@@ -24,7 +24,6 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.foreign_folders import USUAL, own_files
 from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 from fuzzfarm.targets.support.user_code import project_root
@@ -153,7 +152,7 @@ def _of_python(job: Job, kit: Files) -> _Sides:
         paths = source_digest.paths_of(subject.package, modules, tuple(folders))
         roots += (path for path in paths if not is_standard(path.stem, str(path)))
     named = _harness_of(job)
-    declared = HarnessSettings.of_subject(subject).tested if described else subject.instrument
+    declared = CommonSettings.of_subject(subject).tested if described else subject.instrument
     tested = {name.rpartition(".")[2] for name in declared}
     if named:
         named += (root for root in roots if "help" in root.stem and root.stem not in tested)

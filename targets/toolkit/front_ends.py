@@ -56,6 +56,8 @@ class CommonSettings(Settings):
     """The source file of a harness in Python."""
     siblings: Sequence[str] = ()
     """The modules that are instrumented like the subject's, without being part of crash IDs."""
+    tested: Sequence[str] = ()
+    """The modules that a harness in Python tests."""
     scaffolding: Sequence[str] = ()
     """The modules of a harness in Python and of its helpers, which are not under test."""
     seeds: Sequence[str] = ()
