@@ -69,7 +69,7 @@ def _without_failure(findings: Findings, job: Job, found: FixCheck) -> Iterator[
     if before.is_open:
         is_tested = gap is None or gap.is_allowed
         detail = gap.reason if gap else "it was replayed and passed"
-        if gap is None and crash.is_open and crash.was_shown:
+        if gap is None and crash.state == "flaky" and crash.was_shown:
             is_tested = False
             detail = (
                 "it passed, but too seldom or on code that it has failed on: try `triage verify`, "
