@@ -36,6 +36,9 @@ def of_error(failed: FailedStep) -> Iterator[Reason]:
         yield Rule.EXPECTED_ERROR.reason()
     if isinstance(error, _ENVIRONMENT) or "closed file" in failed.message:
         yield Rule.ENVIRONMENT.reason()
+    if any(failed.message == f"unknown encoding: {place.value}" for place in failed.places):
+        # An older version that ignored this argument has not shown it to be valid.
+        yield Rule.INVALID_ARGUMENT.reason()
     if _is_usual_answer(failed):
         yield Rule.USUAL_ANSWER.reason(error=name)
     if _is_out_of_range(failed):

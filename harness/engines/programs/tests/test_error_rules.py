@@ -23,6 +23,14 @@ ORIGINS = {
         "def second(word): return word[1]",
         "second('ab')", "second('a')", LIKELY,
     ),
+    "an argument that names no encoding": Row(
+        "def pack(encoding: str): return 'a'.encode(encoding)",
+        "", "pack('')", Rule.INVALID_ARGUMENT,
+    ),
+    "an unknown encoding inside the input": Row(
+        "def read(text: str): return b'a'.decode(text.partition('=')[2])",
+        "", "read('charset=b')", Rule.USUAL_ANSWER,
+    ),
     "an error that a test expects": Row(
         "def second(word): return word[1]",
         "second('ab'); second('')", "second('a')", Rule.EXPECTED_ERROR,
