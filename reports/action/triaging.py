@@ -80,6 +80,8 @@ class Triage:
         ordered = [group.simplest for group in groups]
         ordered += [crash for group in groups for crash in group.members[1:]]
         waiting = [crash for crash in ordered if crash.example.original_bytes is None]
+        if self._inputs.mode == "gate":  # a smaller input may show only the bug that the base has
+            waiting = [crash for crash in waiting if crash.widening is None]
         for done, crash in enumerate(waiting):
             left_s = end_s - time.monotonic()
             if left_s < LEAST_S:

@@ -36,7 +36,8 @@ def of_error(failed: FailedStep) -> Iterator[Reason]:
         yield Rule.EXPECTED_ERROR.reason()
     if isinstance(error, _ENVIRONMENT) or "closed file" in failed.message:
         yield Rule.ENVIRONMENT.reason()
-    if any(failed.message == f"unknown encoding: {place.value}" for place in failed.places):
+    _, is_unknown, encoding = failed.message.partition("unknown encoding: ")
+    if is_unknown and any(place.value == encoding for place in failed.places):
         # An older version that ignored this argument has not shown it to be valid.
         yield Rule.INVALID_ARGUMENT.reason()
     if _is_usual_answer(failed):
