@@ -183,6 +183,8 @@ class GateBase:
             return False
         if Rule.ASSERTED.code in rules and any(map(self._is_changed, failure.frames[-1:])):
             return False  # a new check of the arguments is a rejection, like a new `raise`
+        if {Rule.EXTREME_NUMBER.code, Rule.USUAL_ANSWER.code} <= set(rules):
+            return False  # in the year 9999, any change of an answer may leave the range of dates
         near = {(file, scope.rpartition(".")[2]) for file, scope, _ in self.code.change.focus.near}
         return any(
             (os.path.realpath(frame.file), frame.function.rpartition(".")[2]) in near

@@ -413,3 +413,20 @@ def test_a_new_assertion_on_the_arguments_is_a_rejection(tmp_path):
     edit(farm.project / "rows.py", "    return", "    assert count > 0\n    return")
     done = gate(farm)
     assert (done.code, "1 possible bug" in done.stdout) == (0, True), done
+
+
+DATES = """import datetime
+
+
+def due(day: datetime.date):
+    \"\"\"Return the day of the payment.\"\"\"
+    return day + datetime.timedelta(days=1)
+"""
+
+
+@pytest.mark.integration
+def test_a_changed_answer_may_leave_the_range_of_dates(tmp_path):
+    farm = committed(tmp_path, {"pyproject.toml": PACKAGE["pyproject.toml"], "rows.py": DATES})
+    edit(farm.project / "rows.py", "days=1", "days=400")
+    done = gate(farm)
+    assert (done.code, "1 possible bug" in done.stdout) == (0, True), done
