@@ -9,6 +9,8 @@ MISSED: Final = 0.001
 """The acceptable probability that all replays pass although the code still has the failure."""
 MOST_TIMES: Final = 20
 """The limit on the replays, as a multiple of those that have measured the failure's rate."""
+RARER: Final = 10
+"""The factor between two rates that five failures of each show by chance less than `MISSED`."""
 MOST_REPLAYS: Final = 1000
 """The limit on the clean replays that look for a failure, or measure its rate."""
 REPLAYS_FOR_EACH_OCCURRENCE: Final = 100

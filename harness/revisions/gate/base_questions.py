@@ -54,19 +54,19 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: FailingC
 
     Raise FarmError with the reason if the base cannot excuse the crash.
     """
-    crash = store.load(home, failing.crash)
+    crash = _with_latest_rate(store.load(home, failing.crash))
     job = failing.job
     if not failing.is_known:  # keeping the input of an open crash does not claim a fix
         _require_unkept(code.changes, crash, failing)
     is_several = is_unnamed(crash.example.failure)
     others = [it.data for it in crash.samples] if is_several else failing.inputs
+    if crash.example.failed < crash.example.tries:  # each input would need hundreds of replays
+        others = []
     inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
     if front_ends.is_of_package(job.name) and not is_several:
         inputs += tuple(call_variants(crash.data, code))
     ways = _ways(home, code, tree, FailureRepeats(crash, job, inputs))
-    return Question(
-        _with_latest_rate(crash), job.environment, ways, uses_values=failing.uses_values
-    )
+    return Question(crash, job.environment, ways, uses_values=failing.uses_values)
 
 
 def _with_latest_rate(crash: Crash) -> Crash:

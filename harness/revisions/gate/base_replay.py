@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import enum
 import importlib
+import itertools
 import json
 import pathlib
 import pickle
@@ -20,6 +21,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.checkout import origin_of
+from fuzzfarm.harness.crashes import chance
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -264,7 +266,7 @@ class _Base:
         found = attempts(builder.home, crashes, selected, question.environment, deterministic=True)
         without = OnBase.LACKS
         with contextlib.closing(found):
-            for seen in found:
+            for asked, seen in zip(crashes, found, strict=False):
                 lacks_callable = seen.is_unfit and front_ends.is_of_package(selected.name)
                 if (
                     seen.failure is None
@@ -276,9 +278,28 @@ class _Base:
                     return self._leaked(file)
                 if seen.is_accepted:
                     without = OnBase.PASSES
-                if self._shows(crash, seen) != needs_all:
-                    return BaseAnswer(without if needs_all else OnBase.SAME)
+                if self._shows(crash, seen) == needs_all:
+                    continue
+                if needs_all:
+                    return BaseAnswer(without)
+                found.close()
+                is_same = self._fails_as_often(asked, builder, selected, question.environment)
+                return BaseAnswer(OnBase.SAME if is_same else OnBase.PASSES)
         return BaseAnswer(OnBase.SAME if needs_all else without)
+
+    def _fails_as_often(
+        self, crash: Crash, builder: Builder, selected: Selected, environment: Environment
+    ) -> bool:
+        """Return whether a failure that the base has shown once is not far rarer there."""
+        failed, tries = crash.example.failed, crash.example.tries
+        if not SURE <= failed < tries or selected.check.fails_by_chance:
+            return True  # the rate is unknown, or `widening` looks for inputs that always pass
+        once = dataclasses.replace(crash.example, failed=1, tries=1)
+        crashes = [dataclasses.replace(crash, example=once)] * (chance.RARER * tries)
+        found = attempts(builder.home, crashes, selected, environment, deterministic=True)
+        with contextlib.closing(found):
+            shown = (seen for seen in found if self._shows(crash, seen))
+            return len([*itertools.islice(shown, SURE - 1)]) == SURE - 1
 
     def _shows(self, crash: Crash, seen: VersionAttempt) -> bool:
         """Return whether the base failed with the crash, and not only with the same class."""

@@ -40,7 +40,8 @@ SLOW_S = 1.0
 """The wall-clock seconds after which a replay no longer keeps new failures waiting."""
 MOST_SLOW = 2
 """The number of such replays that may run in addition to the usual number."""
-RARE_S = 8.0
+RARE_S = 30.0
+RARE_IN_GATE_S = 120.0
 """The seconds of replays after which a trial stops looking for a failure that happens by chance."""
 
 
@@ -80,11 +81,6 @@ class _Trial:
     def is_urgent(self) -> bool:
         """Whether the result of the run depends on the verdict."""
         return self.stage < _Stage.SHORTENING
-
-    @property
-    def has_patience(self) -> bool:
-        """Whether it may go on looking for a failure that happens by chance."""
-        return self.spent_s < RARE_S and not self.suspect.is_spare()
 
     @property
     def activity(self) -> Activity:
@@ -250,7 +246,7 @@ class Trials:
         trial.tries += 1
         suspect = trial.suspect
         may_go_on = outcome.refused is None and not suspect.is_spare()
-        may_go_on &= suspect.replays == 1 or trial.has_patience
+        may_go_on &= suspect.replays == 1 or self._has_patience(trial)
         if outcome.failure is not None and outcome.fingerprint is not None:
             trial.failed += 1
             if outcome.smaller:
@@ -309,12 +305,17 @@ class Trials:
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""
 
+    def _has_patience(self, trial: _Trial) -> bool:
+        """Return whether a trial may go on looking for a failure that happens by chance."""
+        limit_s = RARE_IN_GATE_S if self._deterministic else RARE_S
+        return trial.spent_s < limit_s and not trial.suspect.is_spare()
+
     def _is_to_fail_again(self, trial: _Trial, last: Verdict) -> bool:
         """Return whether the input must fail once more, to confirm it or to measure its rate."""
         if last.failed >= sure_tries(last.suspect.job, last.failure):
             return False
         if last.failed < last.tries:  # the rate decides how often other code has to pass
-            return trial.has_patience and last.tries < chance.MOST_REPLAYS
+            return self._has_patience(trial) and last.tries < chance.MOST_REPLAYS
         if last.suspect.regression and last.suspect.is_spare():  # it only adds a witness
             return False
         return self._deterministic or last.suspect.replays > 1

@@ -81,7 +81,7 @@ RARE = """
 import secrets
 
 def ticket(name: str) -> int:
-    return ([1] * {})[secrets.randbelow(12)]
+    return [1][secrets.randbelow(1000) < {}]
 """
 
 
@@ -95,20 +95,24 @@ def shop(tmp_path):
 
 @pytest.mark.integration
 def test_a_rare_failure_fails_every_run(shop):
-    (shop.project / "shop.py").write_text(RARE.format(11))
+    (shop.project / "shop.py").write_text(RARE.format(80))
     assert shop.fuzz("run", "shop:ticket", "--executions", "300", "--jobs", "1").code == 1
     done = shop.fuzz("run", "shop:ticket", "--executions", "300", "--jobs", "1")
     assert (done.code, "0 new crashes, 1 known" in done.stdout) == (1, True)
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize(("on_base", "code"), [(12, 1), (11, 0)], ids=["new", "old"])
-def test_the_gate_gives_the_base_as_many_chances_of_a_rare_failure(shop, on_base, code):
+@pytest.mark.parametrize(
+    ("on_base", "now", "code"),
+    [(0, 40, 1), (40, 40, 0), (2, 500, 1)],
+    ids=["new", "old", "far more often"],
+)
+def test_the_base_excuses_a_rare_failure_only_at_a_similar_rate(shop, on_base, now, code):
     (shop.project / "shop.py").write_text(RARE.format(on_base))
     git(shop.project, "init", "-q")
     git(shop.project, "add", "-A")
     git(shop.project, "commit", "-qm", "Sell tickets")
-    (shop.project / "shop.py").write_text(RARE.format(11) + "# A comment.\n")
+    (shop.project / "shop.py").write_text(RARE.format(now) + "# A comment.\n")
     done = shop.fuzz("gate", "shop:ticket", "--base", "HEAD", "--executions", "300", "--jobs", "1")
     assert done.code == code, done.stdout + done.stderr
 
