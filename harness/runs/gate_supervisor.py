@@ -87,8 +87,8 @@ class GateSupervisor(Supervisor):
             for worker in paused:
                 worker.resume()
         for job, event in found:
-            if isinstance(event, CrashFound) and event.kind == "hang":
-                self._slow.note_hang(job)
+            if isinstance(event, CrashFound):
+                self._slow.note_regression(job, is_hang=event.kind == "hang")
         return self._envelopes(found)
 
     def _conclude(self, reason: StopReason, error: Exception | None) -> Iterator[Envelope]:
@@ -107,11 +107,14 @@ class SlowJobs:
         self._limits_s = limits_s
         self._used_s = collections.defaultdict[str, dict[int, float]](dict)
         self._hanging: set[tuple[str, str]] = set()
+        self._has_failed = False
         self._reviewed_s = 0.0
 
-    def note_hang(self, job: Job) -> None:
-        """End the search of a subject that is known to hang. Each further hang takes as long."""
-        self._hanging.add(_subject_of(job))
+    def note_regression(self, job: Job, *, is_hang: bool) -> None:
+        """Record that the gate will fail. A hang ends the search, as others take as long."""
+        self._has_failed = True
+        if is_hang:
+            self._hanging.add(_subject_of(job))
 
     def review(self) -> Iterator[tuple[Job, Noticed]]:
         """End the jobs that have used up their time, and yield a notice for each."""
@@ -124,7 +127,7 @@ class SlowJobs:
                 continue
             if cause := self._cause(running):
                 self._slots.turns.end(index, running.discovered)
-                if _subject_of(running.job) not in self._hanging:
+                if not self._has_failed:  # otherwise its slow replays could change no verdict
                     self._unjudged.hand_over(running, was_stopped=True)
                 running.finish()
                 running.limit.renew(
