@@ -353,7 +353,8 @@ class Supervisor:
 
     def _retry_unshown(self) -> None:
         for running in self._jobs:
-            self._findings.retry_unshown(running)
+            totals = running.totals
+            self._findings.retry_unshown(running.job, totals.failures, totals.executions)
 
     def _time_for_restart_s(self) -> float:
         """Return the time that a job would have if it started again with less instrumentation."""

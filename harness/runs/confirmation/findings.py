@@ -49,7 +49,6 @@ from fuzzfarm.harness.runs.confirmation.known_failures import (
 from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.confirmation.suspects import UNSEEN, ReplayPurpose, Suspect, Verdict
 from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
-from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.failure_recorder import recorded_values
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -220,13 +219,12 @@ class Findings:
         failure = failure or unfinished.failure_of(data)
         self._trials.add(Suspect(job, "", failure, data, ReplayPurpose.TRIED_OUT, is_unjudged=True))
 
-    def retry_unshown(self, running: RunningJob) -> None:
+    def retry_unshown(self, job: Job, counts: Mapping[str, int], executions: int) -> None:
         """Queue further replays of the job's failures that may have passed by chance."""
-        totals = running.totals
         for (name, fingerprint), last in [*self._unshown.items()]:
-            if name != running.job.selected.name:
+            if name != job.selected.name:
                 continue
-            wanted = chance.replays_to_show(totals.failures[fingerprint], totals.executions)
+            wanted = chance.replays_to_show(counts.get(fingerprint, 1), executions)
             if wanted > 2 * last.tries:
                 del self._unshown[name, fingerprint]
                 self._trials.add(dataclasses.replace(last.suspect, replays=wanted, can_wait=False))
