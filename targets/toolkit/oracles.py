@@ -12,6 +12,7 @@ KEY_NOTE = "Crash key: "
 """The beginning of the line with which a traceback shows a key that differs from the message."""
 MAX_VALUE = 400
 """The number of characters of an expected or actual value that are shown."""
+ALIKE = " (which only prints alike)"
 _ABSENT = object()
 
 
@@ -103,7 +104,7 @@ def _contrasted(expected: object, actual: object) -> tuple[str | None, str | Non
         return around_difference(one, other, MAX_VALUE) or (shown(expected), shown(actual))
     kinds = [f"of type {type(value).__name__}" for value in (expected, actual)]
     if kinds[0] == kinds[1]:
-        return shown(expected), f"{shown(actual)} (which only prints alike)"
+        return shown(expected), shown(actual) + ALIKE
     return f"{shown(expected)} ({kinds[0]})", f"{shown(actual)} ({kinds[1]})"
 
 

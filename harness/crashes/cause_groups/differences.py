@@ -13,6 +13,7 @@ from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, Trait, ids,
 from fuzzfarm.harness.crashes.cause_groups.cores import command_and_result, reader_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.toolkit.oracles import ALIKE
 
 LEAST_WORDS: Final = 6
 """The number of words that keys must share. Shorter ones, like "wrong number", fit any bug."""
@@ -73,7 +74,7 @@ def difference_traits(crash: Crash) -> list[Trait]:
 def _values(failure: Failure) -> tuple[str, str]:
     """Return the expected and the actual value of a violation. An absent one is empty."""
     expected, actual = (pattern.search(failure.message) for pattern in (_EXPECTED, _ACTUAL))
-    return expected[1] if expected else "", actual[1] if actual else ""
+    return expected[1] if expected else "", actual[1].removesuffix(ALIKE) if actual else ""
 
 
 def _error_text(value: str) -> str:
