@@ -131,7 +131,7 @@ def shared_lines(record: RunRecord) -> Iterator[str]:
 def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str]:
     """Yield what was left out, the jobs that could not run, and those that tested nothing."""
     problems = {job.partition("#")[0]: problem for job, problem in record.not_tested.items()}
-    details = {item["name"]: item["detail"] for item in record.items}
+    details = {item["name"]: item["detail"] for item in record.items if item.get("is_skip")}
     remarks = []
     refusals = record.refusals()
     first: dict[str, str] = {}
