@@ -328,7 +328,9 @@ def test_an_old_crash_with_a_new_input_fails_until_it_is_accepted(tmp_path):
     done = gate(farm)
     assert_new(done, "now also fails for an input that passes on the base: 'aaak'")
     assert "'aaak'" in done.stdout
-    assert farm.triage("accept", crash, "--reason", "It is rare.").code == 0
+    of_gate = Farm(farm.home / "gate", farm.project)
+    for name in of_gate.crashes:  # the package's job has its own ID for the bug
+        assert of_gate.triage("accept", name, "--reason", "It is rare.").code == 0
     done = gate(farm)
     assert (done.code, f"{crash} is accepted, but now also fails" in done.stderr) == (0, True), done
 

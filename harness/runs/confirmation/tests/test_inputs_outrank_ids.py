@@ -209,7 +209,7 @@ def test_a_new_id_in_the_line_of_an_open_crash_stays_new(post):
 @pytest.mark.nightly
 @pytest.mark.parametrize(
     ("change", "code", "text"),
-    [(SECOND_BUG, 0, "is accepted, but now also"), (OTHER_ERROR, 1, "counts as new, because")],
+    [(SECOND_BUG, 0, "is accepted, but now also"), (OTHER_ERROR, 1, "1 new crash")],
     ids=["accepted itself", "inferred"],
 )
 def test_only_the_acceptance_of_the_very_crash_excuses_an_input(post, change, code, text):
