@@ -45,7 +45,7 @@ def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
     assert 1 <= len(begun) < MANY
     assert {event["job"] for event in finished} == begun
     assert all(event["executions"] > 0 for event in finished)
-    (rest,) = re.findall(r"^(\d+) of 12 jobs did not start in time; ", done.stdout, re.MULTILINE)
+    (rest,) = re.findall(r"^(\d+) of 12 jobs did not start in time: ", done.stdout, re.MULTILINE)
     assert int(rest) == MANY - len(begun)
 
 

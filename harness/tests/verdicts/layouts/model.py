@@ -181,8 +181,8 @@ class Model:
         return {True, False} if same_bug else {True}  # a move may change the crash ID
 
     def _excuses(self) -> list[Crash]:
-        """Return the crashes that the gate knows as open or accepted."""
-        unfixed = [crash for crash in self.stored.values() if crash.state is not State.FIXED]
+        """Return the crashes that the gate knows as open or accepted. A return is news to it."""
+        unfixed = [crash for crash in self.stored.values() if crash.state is State.OPEN]
         return [*unfixed, *self.accepted.values()]
 
     def _is_in_place(self, crash: Crash) -> bool:
