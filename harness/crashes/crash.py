@@ -14,7 +14,15 @@ from typing import Any, TypeVar
 
 from fuzzfarm.harness.crashes import samples, stored_meanings, witnesses
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Return, Seen, Widening
-from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, deciding, state, version_key
+from fuzzfarm.harness.crashes.lifecycle import (
+    SETTLED,
+    STATES,
+    Trial,
+    deciding,
+    passes_needed,
+    state,
+    version_key,
+)
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.crashes.witnesses import Witness
@@ -361,6 +369,9 @@ def without_secrets(crash: Crash) -> Crash:
 
 def tried(crash: Crash, trial: Trial) -> Crash:
     """Return the crash with one more reproduction attempt of its example."""
+    is_brief = not trial.failed and trial.tries < passes_needed(crash.trials.values())
+    if is_brief and crash.state == "fixed":  # it must not replace the evidence of a rare bug's fix
+        return crash
     newest = _newest(crash.trials, {trial.key: trial})
     example = dataclasses.replace(crash.example, failed=trial.failed, tries=trial.tries)
     # A version in which the bug is fixed is no evidence that the example is unreliable.

@@ -77,6 +77,13 @@ def test_a_base_with_the_same_rate_seldom_passes_all_its_replays(failed, tries):
     assert (1 - failed / tries) ** replays < chance.MISSED
 
 
+def test_only_enough_passes_fix_a_rare_crash_and_it_then_stays_fixed():
+    rare = tried(UNTRIED, Trial("1.0", 2.0, 5, 100))
+    assert tried(rare, Trial("2.0", 3.0, 0, 10)).state == "flaky"
+    fixed = tried(rare, Trial("2.0", 3.0, 0, 300))
+    assert (fixed.state, tried(fixed, Trial("2.0", 4.0, 0, 1)).state) == ("fixed", "fixed")
+
+
 RARE = """
 import secrets
 
