@@ -15,11 +15,14 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.jobs.instrumenting import shims, toolchains
+from fuzzfarm.harness.jobs.instrumenting.toolchains import Scope
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.program import layout
 from fuzzfarm.targets.toolkit.references import load
 
 
@@ -30,6 +33,8 @@ class OwnBuild(NamedTuple):
     folder: pathlib.Path
     file: str = ""
     """The path of the program that must exist afterwards, relative to `folder`, or ""."""
+    coverage: Scope | None = None
+    """The results that get coverage, if any."""
 
     @property
     def in_shell(self) -> builds.Build:
@@ -43,23 +48,47 @@ Make = Callable[[OwnBuild, pathlib.Path], None]
 
 def own_build(selected: Selected) -> OwnBuild | None:
     """Return the command that the project's settings have for building a subject, if any."""
+    coverage = None
     if program := selected.program:
         command, folder, file = program.build, program.project, program.file
+        is_compiled = layout.language_of(pathlib.Path(program.glue)) in layout.COMPILED
+        if program.coverage:
+            coverage = Scope.ALL
+        elif program.coverage is None and is_compiled:
+            coverage = Scope.PROGRAMS
     elif selected.command:
         command, folder = selected.entry.get("build", "").strip(), selected.entry["project"]
         file = selected.command[0].removeprefix("{project}/")
+        coverage = Scope.ALL if selected.entry.get("coverage") else None
     else:
         settings = CommonSettings.of_subject(selected.subject)
         command, folder, file = settings.build_command, settings.build_folder, ""
     if not command:
         return None
     is_path = "/" in file and "{" not in file
-    return OwnBuild(command, pathlib.Path(folder), file if is_path else "")
+    if toolchains.RUNTIME_NAME in command:  # it links the runtime itself
+        coverage = None
+    return OwnBuild(command, pathlib.Path(folder), file if is_path else "", coverage)
 
 
 def run(build: OwnBuild, home: pathlib.Path) -> None:
     """Run a command. Raise FarmError if it fails, or does not make its program."""
-    _put_in_place(build, builds.run(build.in_shell, home), home)
+    _put_in_place(build, _output(build, home), home)
+
+
+def _output(build: OwnBuild, home: pathlib.Path) -> str:
+    """Run a command, and return its output. Coverage must not break a build that works without."""
+    if build.coverage is None:
+        return builds.run(build.in_shell, home)
+    try:
+        return builds.run(shims.instrumented(build.in_shell, build.coverage, home), home)
+    except builds.BuildTimeoutError:
+        raise
+    except builds.BuildError as error:
+        cause = error.cause
+    output = builds.run(build.in_shell, home)
+    builds.announce(f"{build.in_shell.name} was built without coverage, which fails with: {cause}")
+    return output
 
 
 def prepare(selected: Selected, home: pathlib.Path, make: Make = run) -> Selected:
@@ -119,7 +148,7 @@ def _run_once(build: OwnBuild, home: pathlib.Path) -> None:
 @functools.cache
 def _outcome(build: OwnBuild, home: pathlib.Path) -> str | FarmError:
     try:
-        return builds.run(build.in_shell, home)
+        return _output(build, home)
     except FarmError as error:
         return error
 

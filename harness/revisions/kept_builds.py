@@ -20,6 +20,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.jobs import builder
+from fuzzfarm.harness.jobs.instrumenting import shims
 from fuzzfarm.harness.revisions.cargo_outputs import FINGERPRINTS
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import deadlines
@@ -94,6 +95,7 @@ def _key(build: builder.OwnBuild, commit: str, files: Files) -> str:
     }
     # The folder counts, because compilers write its path into their results.
     facts = [commit, *map(str, build), variables, _tool_versions(build.folder)]
+    facts.append(shims.version() if build.coverage else "")
     digest = hashlib.sha256(json.dumps(facts).encode())
     for path in sorted(files):
         if not _is_intermediate(path):

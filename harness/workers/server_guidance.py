@@ -7,10 +7,11 @@ vary with the server's state, so an unstable edge adds at most one input to the 
 from __future__ import annotations
 
 import collections
+import contextlib
 import pathlib
 import statistics
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.workers import server_probes
@@ -24,12 +25,9 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
 
 BY_ADDRESS: Final = (
-    "a server at an address offers no coverage: give it a `command`, and build it with the flags "
-    "that `fuzz doctor --all` prints"
+    "a server at an address offers no coverage: give it `command`, `build` and `coverage = true`"
 )
-NOT_INSTRUMENTED: Final = (
-    "its program is not instrumented: build it with the flags that `fuzz doctor --all` prints"
-)
+NOT_INSTRUMENTED: Final = "its program is not instrumented: give it `build` and `coverage = true`"
 SLOW_S: Final = 0.1
 SLOW_FACTOR: Final = 10
 """An execution is slow if it takes `SLOW_S` and this many times the median of the recent ones."""
@@ -46,6 +44,9 @@ class Guide:
         self._began_s = 0.0
         self._executions = 0
         self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
+        self.is_screening = False
+        """Whether executions report neither comparisons nor muted edges, which saves most time."""
+        self._needs_operands = False
 
     def started(self, coverage: Coverage | None) -> None:
         """Follow a server that has just started. `coverage` is None without instrumentation."""
@@ -65,8 +66,25 @@ class Guide:
             self._executions += 1
             if self._executions.bit_count() == 1:  # a Python server imports modules at any time
                 self._learn(self._coverage.words())
-            self._coverage.begin()
+            if self.is_screening and not self._needs_operands:
+                self._coverage.begin_screened()
+            else:
+                self._coverage.begin()
             self._began_s = time.monotonic()
+
+    def mute(self, edges: Iterable[int]) -> None:
+        """Leave these edges out while `is_screening` is set."""
+        if self._coverage is not None:
+            self._coverage.mute(edges)
+
+    @contextlib.contextmanager
+    def comparing(self) -> Iterator[None]:
+        """Record the comparisons of the executions in this block."""
+        self._needs_operands = True
+        try:
+            yield
+        finally:
+            self._needs_operands = False
 
     def _learn(self, found: Sequence[bytes]) -> None:
         if new := tuple(set(found).difference(vocabulary.words())):

@@ -150,6 +150,8 @@ def _checked(entry: ServerSettings, where: str) -> ServerSettings:
 def _check_prerequisites(entry: ServerSettings, where: str) -> None:
     if entry.build and not entry.command:
         raise FarmError(f"{where}: build runs only for a server with a command: remove it")
+    if entry.coverage and not entry.build:
+        raise FarmError(f"{where}: coverage changes how `build` compiles: add that command")
     if entry.address and entry.setup:
         raise FarmError(f"{where}: setup does not run for a server at an address: remove it")
     for name in ("backend_url", "backend_password"):

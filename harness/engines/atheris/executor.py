@@ -6,8 +6,9 @@ import hashlib
 import os
 import traceback
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
+from fuzzfarm.harness.engines.atheris.guided_counters import GuidedCounters
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
 from fuzzfarm.harness.workers import lifecycle
@@ -17,7 +18,6 @@ from fuzzfarm.harness.workers.instrumentation import coverage
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.messages import InternalError
-from fuzzfarm.harness.workers.server_guidance import Guide
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.targets.support.effort import clock
@@ -26,8 +26,6 @@ from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
 from fuzzfarm.targets.toolkit.oracles import Hang
 
 Run = Callable[[bytes, Any], object]
-SERVER_EDGES: Final = 1 << 16
-"""The number of a server's edges that can be reached before two share a counter."""
 FAILURE_S = 1e-4
 EXPENSIVE_S = 0.05
 """The estimated cost of an ordinary failure, and that of a hang or of exhausted memory."""
@@ -54,6 +52,9 @@ class Executor:
         self.execution_s: Callable[[], float] = lambda: 0.0
         """A function that returns the usual cost of an execution."""
         self._is_harness = isinstance(context.loaded.adapter, Callback)
+        self.counters = coverage.counters()
+        if context.server is not None:
+            self.counters = GuidedCounters(self.counters, context.server)
         self._fingerprints: set[str] = set()
         self.execute, self.count, self.reconsider = self._closures(milestone)
 
@@ -101,8 +102,8 @@ class Executor:
 
     def _check(self) -> Run:
         run = self._context.loaded.run
-        if self._context.server is not None:
-            run = _guided(self._context.server, run)
+        if isinstance(self.counters, GuidedCounters):
+            run = self.counters.around(run)
         if not (deadly := frozenset(self._context.spec.deadly)):
             return run
 
@@ -141,18 +142,3 @@ class Executor:
             clock.add(cost_s)
             self.repeats.failed(fingerprint, data, cost_s + self.execution_s())
         return ExecutionOutcome.NEW_FAILURE if is_new else ExecutionOutcome.REPEAT
-
-
-def _guided(guide: Guide, run: Run) -> Run:
-    """Return `run` with the server's edges counted as branches, and slow inputs ignored."""
-    count = coverage.extra_counters("server", SERVER_EDGES)
-
-    def guided(data: bytes, subject: Any) -> object:
-        guide.begin()
-        result = run(data, subject)
-        edges = guide.end()
-        for edge in edges or ():
-            count(edge)
-        return ExecutionOutcome.IGNORED if edges is None else result
-
-    return guided

@@ -102,7 +102,7 @@ class SearchSettings:
             trusts_grammar=self._check.rarely_blurred,
             harness=self._harness,
             report_operands=atheris_internals.report_comparison,
-            served=server.replacements if server else lambda _: (),
+            server=server,
             steering=loaded.detectors.steering if loaded.detectors else None,
             resized_bytes=0 if is_limited else self._check.max_resized_bytes,
             growth_share=self._check.growth_share if grows else 0.0,

@@ -88,7 +88,7 @@ class AtherisWorker:
         self._executor = executor = Executor(context, self._settings.max_size, self._milestone)
         if spec.deterministic or spec.executions >= 0:  # counted work makes the search repeatable
             clock.count(lambda: executor.count() * EXECUTION_S)
-        self._counters = coverage.counters(always_counts=context.server is not None)
+        self._counters = executor.counters
         self._search = Search(self._subject(), spec.seed, executor.repeats)
         executor.execution_s = lambda: self._search.execution_s
         self._nearness = Nearness(self._search, focus.read(spec.focus)) if spec.focus else None

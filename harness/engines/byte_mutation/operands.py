@@ -7,14 +7,16 @@ RedQueen (Aschermann et al., 2019). Ordinary executions report none, which keeps
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.byte_mutation.loop import Search
-from fuzzfarm.harness.engines.byte_mutation.operand_forms import Replacement, forms_of, places
+from fuzzfarm.harness.engines.byte_mutation.operand_forms import forms_of, places
 from fuzzfarm.harness.engines.byte_mutation.pool import Entry
 from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
+from fuzzfarm.harness.workers.server_guidance import Guide
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
@@ -34,18 +36,18 @@ STUDY_S: Final = 0.002
 class Operands:
     """The comparisons of one worker's inputs.
 
-    `served` returns the pairs that a server has compared in the latest execution.
+    `server` follows the user's server or program, whose comparisons count as well.
     """
 
     def __init__(
         self,
         search: Search,
         comparing: Comparing,
-        served: Callable[[bytes], Sequence[Replacement]] = lambda _: (),
+        server: Guide | None = None,
     ) -> None:
         self._search = search
         self._comparing = comparing
-        self._served = served
+        self._server = server
         self._random = search.rng.random
         self._unstudied: list[Entry] = []
         self._tries: list[tuple[Entry, Iterator[bytes]]] = []
@@ -95,11 +97,13 @@ class Operands:
         # A failing input may take a whole time limit.
         entries = [it for it in entries if it.passes or it.repeats <= it.children // 2]
         clock.add(STUDY_S)
-        with self._comparing():
+        server = self._server
+        with self._comparing(), server.comparing() if server else contextlib.nullcontext():
             for entry in entries:
                 self._comparing.begin()
                 self._search.subject.execute(entry.data)
-                self._learn(entry, [*self._comparing.operands(), *self._served(entry.data)])
+                served = server.replacements(entry.data) if server else []
+                self._learn(entry, [*self._comparing.operands(), *served])
         self._search.resume()
         return entries
 

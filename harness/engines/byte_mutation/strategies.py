@@ -13,7 +13,6 @@ from fuzzfarm.harness.engines.byte_mutation.fragments import Fragments
 from fuzzfarm.harness.engines.byte_mutation.growth import GrowthSearch
 from fuzzfarm.harness.engines.byte_mutation.length_control import LengthControl
 from fuzzfarm.harness.engines.byte_mutation.loop import Mutation, Search
-from fuzzfarm.harness.engines.byte_mutation.operand_forms import Replacement
 from fuzzfarm.harness.engines.byte_mutation.operands import Operands
 from fuzzfarm.harness.engines.byte_mutation.own_mutators import HarnessMutator, TargetMutator
 from fuzzfarm.harness.engines.byte_mutation.probes import Probes
@@ -23,6 +22,7 @@ from fuzzfarm.harness.engines.byte_mutation.tokens import Recombiner
 from fuzzfarm.harness.engines.byte_mutation.values import ValueMutations, WholeValues
 from fuzzfarm.harness.engines.byte_mutation.words import Words
 from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
+from fuzzfarm.harness.workers.server_guidance import Guide
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation import text_mutations
@@ -54,7 +54,7 @@ class Setup:
     harness: Callback | None = None
     report_operands: Callable[[object, object], None] = lambda _left, _right: None
     """A function that reports two compared values to `bytewise`."""
-    served: Callable[[bytes], Sequence[Replacement]] = lambda _: ()
+    server: Guide | None = None
     steering: ProbeSteering | None = None
     resized_bytes: int = 0
     """The size up to which a part is resized to a boundary."""
@@ -76,7 +76,7 @@ def strategies_of(search: Search, setup: Setup) -> list[Strategy]:
 def _all(search: Search, setup: Setup) -> Iterator[Strategy]:
     flags = setup.harness.flags if setup.harness else {}
     comparing = Comparing(setup.own)
-    operands = Operands(search, comparing, setup.served)
+    operands = Operands(search, comparing, setup.server)
     if setup.harness is not None and search.subject.keeps_form:
         own = HarnessMutator(search, setup.harness, setup.report_operands)
         yield Strategy("harness mutator", _chains(search, own.mutate, setup.depth, 1), weight=20)

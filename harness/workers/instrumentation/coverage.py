@@ -32,7 +32,7 @@ COUNTING_SHARE = 0.06
 LEAST_COUNTED = 1 / 32
 """The share of the time that they may take, and the smallest share of executions with them."""
 _extra = 0
-"""The number of branches that `extra_counters` has given out without atheris."""
+"""The number of branches that `ExtraCounters` has given out without atheris."""
 
 
 def features_of(counters: bytes) -> int:
@@ -112,9 +112,9 @@ class InlineCounters:
 
     news = branch_counts.news
 
-    def __init__(self, *, always_counts: bool) -> None:
+    def __init__(self) -> None:
         self._native_bytes = len(native_counters.copy())
-        self._always_counts = always_counts or self._native_bytes > 0
+        self._always_counts = self._native_bytes > 0
         self._has_native = False
         self.clear = self._clear_all if self._native_bytes else branch_counts.clear
         self.copy = self._copy_all if self._native_bytes else branch_counts.copy
@@ -162,35 +162,37 @@ class InlineCounters:
         return native + branch_counts.copy()  # Python's come last, because their number grows
 
 
-def counters(*, always_counts: bool = False) -> Counters:
+def counters() -> Counters:
     """Return the counters that work in this process."""
     if sys_monitoring.has_atheris():
-        return InlineCounters(always_counts=always_counts)
-    return TracedCounters(always_counts=always_counts)
+        return InlineCounters()
+    return TracedCounters()
 
 
 def collect_custom_coverage() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
     if module is not None:
-        module.listen(extra_counters("custom", module.PLACES))
+        module.listen(ExtraCounters("custom", module.PLACES).count)
 
 
-def extra_counters(name: str, size: int) -> Callable[[int], None]:
-    """Return a function that counts a hit of the branch with a given ID.
+class ExtraCounters:
+    """Branches outside Python's bytecode. `size` can be reached before two share a counter."""
 
-    `size` branches can be reached before two of them share a counter.
-    """
-    numbers, hit = _new_branches(size)
-    indexes: dict[int, int] = {}
+    def __init__(self, name: str, size: int) -> None:
+        self._name = name
+        self._numbers, self._hit = _new_branches(size)
+        self._indexes: dict[int, int] = {}
+        self.ids: dict[int, list[int]] = {}
+        """The IDs of the reached branches, by the number that `Counters.number_at` returns."""
 
-    def count(branch: int) -> None:
-        if (index := indexes.get(branch)) is None:
-            index = indexes[branch] = len(indexes) % size
-            feature_keys.record_foreign(numbers[index], (name, branch))
-        hit(index)
-
-    return count
+    def count(self, branch: int) -> None:
+        """Count a hit of the branch with a given ID."""
+        if (index := self._indexes.get(branch)) is None:
+            index = self._indexes[branch] = len(self._indexes) % len(self._numbers)
+            feature_keys.record_foreign(self._numbers[index], (self._name, branch))
+            self.ids.setdefault(self._numbers[index], []).append(branch)
+        self._hit(index)
 
 
 def _new_branches(size: int) -> tuple[list[int], Callable[[int], None]]:

@@ -56,9 +56,8 @@ def restore(saved: bytes) -> None:
 class TracedCounters:
     """The `coverage.Counters` of a process without atheris."""
 
-    def __init__(self, *, always_counts: bool = False) -> None:
+    def __init__(self) -> None:
         self.news = _news
-        self._may_screen = MONITORING is not None and not always_counts
         self._is_complete = False
         """Whether every branch is being counted, and not only the new ones."""
         self._known = 0
@@ -86,7 +85,7 @@ class TracedCounters:
 
     def screen(self, known: int) -> bool:
         """Notice only the branches that are not `known`, which may only grow between calls."""
-        if not self._may_screen:
+        if MONITORING is None:
             return False
         new = (known & ~self._known).to_bytes(len(_hits), "little")
         self._known = known

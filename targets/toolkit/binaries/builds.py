@@ -61,6 +61,9 @@ _COLOUR: Final = re.compile(r"\x1b\[[\d;]*[mK]")
 class BuildError(FarmError):
     """A build command failed or timed out. The message names its log."""
 
+    cause = ""
+    """The first error in the output, if the command has ended by itself."""
+
 
 class BuildTimeoutError(BuildError):
     """A build command did not end in time."""
@@ -191,8 +194,13 @@ def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> 
             f"the build of {build.name} did not end within {round(build.timeout_s, 1):g} s: "
             f"see its log {log}"
         )
-    kind = MissingError if code == _NOT_FOUND else BuildError
-    return kind(f"the build of {build.name} failed: {first_error(output)}: see its log {log}")
+    cause = first_error(output)
+    message = f"the build of {build.name} failed: {cause}: see its log {log}"
+    if code == _NOT_FOUND:
+        return MissingError(message)
+    error = BuildError(message)
+    error.cause = cause
+    return error
 
 
 def _execute(build: Build, home: pathlib.Path, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
@@ -218,7 +226,7 @@ def _execute(build: Build, home: pathlib.Path, stdout: IO[bytes], stderr: IO[byt
     try:
         with contextlib.suppress(subprocess.TimeoutExpired):
             return process.wait(min(QUIET_S, build.timeout_s))
-        _announce(f"building {build.name} (log: {stderr.name})")
+        announce(f"building {build.name} (log: {stderr.name})")
         with contextlib.suppress(subprocess.TimeoutExpired):
             return process.wait(max(build.timeout_s - QUIET_S, 0))
         return None
@@ -241,7 +249,7 @@ def _locked(file: IO[bytes], build: Build) -> Iterator[None]:
                 "and try again"
             )
         if waited_s > QUIET_S and not is_announced:
-            _announce(f"waiting for another command's build of {build.name}")
+            announce(f"waiting for another command's build of {build.name}")
             is_announced = True
         time.sleep(_POLL_S)
     try:
@@ -276,6 +284,7 @@ def _masked(file: IO[bytes]) -> str:
     return masked.decode(errors="replace")
 
 
-def _announce(line: str) -> None:
+def announce(line: str) -> None:
+    """Print a line about a build to stderr."""
     with contextlib.suppress(OSError):  # a closed stderr is no reason to give up the build
         print(line, file=sys.stderr, flush=True)

@@ -8,6 +8,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.program.operations import Interface
 
 GO_CLOCK: Final = "go_clock"
+COMPILED: Final = ("rust", "go", "c")
 _LANGUAGES: Final = {
     ".rs": "rust",
     ".go": "go",

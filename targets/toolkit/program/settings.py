@@ -19,7 +19,9 @@ SETTING: Final = "program"
 """The key of a `ProgramSettings` in the settings of a described subject."""
 INTERFACES: Final = "interfaces"
 """The key of the reference to the target's `Interface` records in those settings."""
-KEYS: Final = ("command", "build", "glue", "name", "operation", "memory-mib", "call-seconds")
+KEYS: Final = (
+    "command", "build", "coverage", "glue", "name", "operation", "memory-mib", "call-seconds",
+)  # fmt: skip
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -40,6 +42,8 @@ class ProgramSettings:
     memory_mib: int = 1024
     call_seconds: float = 2.0
     """The time after which a call with short arguments counts as a hang."""
+    coverage: bool | None = None
+    """Whether `build` adds coverage. By default, that of a compiled adapter does."""
 
     @property
     def subject(self) -> str:
@@ -91,6 +95,8 @@ def read(table: Mapping[str, Any], folder: pathlib.Path, where: str) -> ProgramS
         raise FarmError(f'{where}: command is empty: write command = ["fuzz/bin/fuzz_sql"]')
     if not (found.memory_mib > 0 and found.call_seconds > 0):
         raise FarmError(f"{where}: memory-mib and call-seconds must be more than 0")
+    if found.coverage and not found.build.strip():
+        raise FarmError(f"{where}: coverage changes how `build` compiles: add that command")
     if found.glue and not layout.language_of(pathlib.Path(found.glue)):
         raise FarmError(
             f"{where}: glue = {found.glue!r} is no source file: name the one that `fuzz new` wrote"

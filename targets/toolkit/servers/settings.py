@@ -37,6 +37,8 @@ class ServerSettings:
     """The command line that starts the server, with placeholders such as `{port}` and `{dir}`."""
     build: str = ""
     """The shell command that builds the server."""
+    coverage: bool = False
+    """Whether `build` adds coverage."""
     ports: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """The target or the settings of each port, by the name in its placeholder `{NAME_port}`."""
     port: str = ""

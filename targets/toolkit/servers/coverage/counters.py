@@ -18,11 +18,12 @@ class SharedCounters:
 
     def __init__(self, view: memoryview, first_edge: int) -> None:
         self.first_edge = first_edge
-        self._view, self._zeros = view, bytes(len(view))
+        self.size = len(view)
+        self._view = view
 
-    def clear(self) -> None:
-        """Set all counters to zero."""
-        self._view[:] = self._zeros
+    def write(self, values: bytes) -> None:
+        """Set all counters."""
+        self._view[:] = values
 
     def read(self) -> bytes:
         """Return a copy of the counters."""
@@ -38,25 +39,23 @@ class InlineCounters:
     def __init__(self, pid: int, addresses: range, first_edge: int) -> None:
         self.first_edge = first_edge
         self._pid, self._addresses = pid, addresses
-        self._zeros = ctypes.create_string_buffer(len(addresses))
-        self._source = _Range(ctypes.addressof(self._zeros), len(addresses))
+        self.size = len(addresses)
         self._destination = _Range(addresses.start, len(addresses))
-        # A worker may not open files in /proc for writing, so clearing uses a system call.
+        # A worker may not open files in /proc for writing, so `write` uses a system call.
         self._memory = os.open(f"/proc/{pid}/mem", os.O_RDONLY)
         weakref.finalize(self, os.close, self._memory)
 
-    def clear(self) -> None:
-        """Set all counters to zero."""
+    def write(self, values: bytes) -> None:
+        """Set all counters."""
         # The descriptor refers to the address space. It has no content once the process has ended
         # or runs another program, whose memory must not be written.
         if self._read(1):
-            _LIBC.process_vm_writev(
-                self._pid, self._source, _ONE, self._destination, _ONE, _NO_FLAGS
-            )
+            source = _Range(ctypes.cast(ctypes.c_char_p(values), ctypes.c_void_p).value, self.size)
+            _LIBC.process_vm_writev(self._pid, source, _ONE, self._destination, _ONE, _NO_FLAGS)
 
     def read(self) -> bytes:
         """Return a copy of the counters, or nothing if the process has ended."""
-        return self._read(len(self._addresses))
+        return self._read(self.size)
 
     def _read(self, size: int) -> bytes:
         try:

@@ -14,6 +14,9 @@ _EMPTY: Final = bytes(BLOCK)
 _BUCKET_STARTS: Final = (1, 2, 3, 4, 8, 16, 32, 128)
 _BUCKET_BIT: Final = bytes((1 << bisect.bisect(_BUCKET_STARTS, hits)) >> 1 for hits in range(256))
 _IS_HIT: Final = b"\0".ljust(256, b"\1")
+SATURATED: Final = 255
+_SATURATING: Final = b"\0".ljust(256, bytes([SATURATED]))
+_WIDE_BLOCK: Final = 2048
 _UNSTABLE_BUCKETS: Final = 3
 """The number of unstable features after which an edge's hit count is ignored altogether."""
 
@@ -79,6 +82,27 @@ def edges_of(counters: bytes, first_edge: int) -> list[int]:
     find, found, at = counters.translate(_IS_HIT).find, [], -1
     while (at := find(1, at + 1)) >= 0:
         found.append(first_edge + at)
+    return found
+
+
+def edges_beyond(counters: bytes, start: bytes, first_edge: int) -> list[int]:
+    """Return the edges that were hit since the counters were `start`, in which they are zero.
+
+    The other counters of `start` are `SATURATED`. Most runtimes leave those as they are.
+
+    >>> edges_beyond(bytes([0, 1, 255, 7]), bytes([0, 0, 255, 255]), 10)
+    [11]
+    """
+    if counters == start:
+        return []
+    found: list[int] = []
+    for at in range(0, len(counters), _WIDE_BLOCK):
+        block, before = counters[at : at + _WIDE_BLOCK], start[at : at + _WIDE_BLOCK]
+        if block != before and (block := block.translate(_SATURATING)) != before:
+            if SATURATED in before:
+                new = int.from_bytes(block) & ~int.from_bytes(before)
+                block = new.to_bytes(len(block))
+            found += edges_of(block, first_edge + at)
     return found
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Protocol
 
 from fuzzfarm.targets.toolkit.servers.coverage.reader import ServerCoverage
@@ -23,7 +23,16 @@ class Coverage(Protocol):
         """Connect to a server that has just become ready."""
 
     def begin(self) -> None:
-        """Clear the counters before an execution."""
+        """Clear the counters and the comparisons before an execution."""
+
+    def begin_screened(self) -> None:
+        """Begin an execution of which only `reached` is needed, and only for unmuted edges.
+
+        That is much faster, above all after another such execution that has reached none.
+        """
+
+    def mute(self, edges: Iterable[int]) -> None:
+        """Make screened executions ignore these edges."""
 
     def new_features(self) -> Sequence[int]:
         """Return the features since `begin` that are neither accepted nor known to be unstable.

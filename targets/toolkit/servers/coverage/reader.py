@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
 from fuzzfarm.targets.toolkit.servers.coverage.counters import InlineCounters, SharedCounters
-from fuzzfarm.targets.toolkit.servers.coverage.features import KnownFeatures, edges_of, features_of
+from fuzzfarm.targets.toolkit.servers.coverage.features import (
+    SATURATED,
+    KnownFeatures,
+    edges_beyond,
+    features_of,
+)
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import MAP_BYTES
 from fuzzfarm.targets.toolkit.world import hang_detection
 
@@ -26,6 +32,11 @@ class ServerCoverage:
         self._memory = shared_memory.SharedMemory()
         self._known = KnownFeatures()
         self._counters: list[SharedCounters | InlineCounters] = []
+        self._starts: list[bytes] = []
+        """The values with which each of the counters has begun the execution."""
+        self._muted = collections.defaultdict[int, bytearray](bytearray)
+        """The values for screened executions, by the first edge."""
+        self._is_screening = self._is_unchanged = False
         self._first_edges: dict[object, int] = {}
         self._words: dict[str, list[bytes] | None] = {}
         self._pid = self._executions = self._next_survey = self._afl_bytes = 0
@@ -48,13 +59,42 @@ class ServerCoverage:
         self._survey()
 
     def begin(self) -> None:
-        """Clear the counters before an execution."""
+        """Clear the counters and the comparisons before an execution."""
+        self._count_execution()
+        self._start_from([bytes(counters.size) for counters in self._counters])
+        self._is_screening = False
+        self._memory.clear_comparisons()
+
+    def begin_screened(self) -> None:
+        """Begin an execution of which only `reached` is needed, and only for unmuted edges."""
+        self._count_execution()
+        if not (self._is_screening and self._is_unchanged):
+            self._start_from([bytes(self._muted_of(it)[: it.size]) for it in self._counters])
+            self._is_screening = True
+            self._memory.stop_comparisons()
+        self._is_unchanged = False  # the execution may fail before `reached` looks at it
+
+    def mute(self, edges: Iterable[int]) -> None:
+        """Make screened executions ignore these edges."""
+        for edge in edges:
+            offset = edge % MAP_BYTES
+            muted = self._muted[edge - offset]
+            muted.extend(bytes(max(offset + 1 - len(muted), 0)))
+            muted[offset] = SATURATED
+            self._is_unchanged = False
+
+    def _muted_of(self, counters: SharedCounters | InlineCounters) -> bytearray:
+        return self._muted[counters.first_edge].ljust(counters.size, b"\0")
+
+    def _count_execution(self) -> None:
         self._executions += 1
         if self._executions == self._next_survey:
             self._survey()
-        for counters in self._counters:
-            counters.clear()
-        self._memory.clear_comparisons()
+
+    def _start_from(self, starts: list[bytes]) -> None:
+        self._starts = starts
+        for counters, start in zip(self._counters, starts, strict=True):
+            counters.write(start)
 
     def new_features(self) -> Sequence[int]:
         """Return the features since `begin` that are neither accepted nor known to be unstable."""
@@ -73,7 +113,11 @@ class ServerCoverage:
 
     def reached(self) -> Sequence[int]:
         """Return the edges since `begin`. An edge repeats if several processes have counted it."""
-        return [edge for it in self._counters for edge in edges_of(it.read(), it.first_edge)]
+        found: list[int] = []
+        for counters, start in zip(self._counters, self._starts, strict=True):
+            found += edges_beyond(counters.read(), start, counters.first_edge)
+        self._is_unchanged = not found
+        return found
 
     @property
     def edges(self) -> int:
@@ -94,7 +138,7 @@ class ServerCoverage:
 
     def close(self) -> None:
         """Stop reading. The shared memory is released with this object."""
-        self._counters, self._next_survey = [], 0
+        self._counters, self._starts, self._next_survey = [], [], 0
 
     def _survey(self) -> None:
         """Find the counters. Servers fork workers and load modules even after they are ready."""
@@ -115,6 +159,8 @@ class ServerCoverage:
                 with contextlib.suppress(OSError):  # the process has ended, or changed its user
                     self._counters.append(InlineCounters(pid, addresses, first_edge))
                     self.kind = file.kind
+        self._starts = [bytes(counters.size) for counters in self._counters]
+        self._is_unchanged = False
 
     def _afl_size(self, files: set[programs.Instrumented]) -> int:
         """Return the size of AFL++'s map, or 0 if the server does not use it.

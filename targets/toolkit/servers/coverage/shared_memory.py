@@ -77,6 +77,10 @@ class SharedMemory:
         """Empty the log of comparisons."""
         self.view[ENTRY_COUNT:ENTRIES] = _EMPTY_LOG
 
+    def stop_comparisons(self) -> None:
+        """Mark the log of comparisons as full, so that the server spends no time on it."""
+        _COUNT.pack_into(self.view, ENTRY_COUNT, MAX_ENTRIES)
+
     def comparisons(self) -> list[tuple[bytes, bytes]]:
         """Return the operands in the log."""
         count = min(_COUNT.unpack_from(self.view, ENTRY_COUNT)[0], MAX_ENTRIES)

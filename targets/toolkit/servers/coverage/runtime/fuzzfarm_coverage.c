@@ -1,7 +1,7 @@
 /* Passes a server's SanitizerCoverage edges and comparison operands to fuzzfarm.
  *
- * Compile this file without coverage flags and without sanitizers, and link it into the server.
- * `fuzz doctor` prints the commands. Outside fuzzfarm, the server runs as usual.
+ * A build with coverage compiles this file without coverage flags and without sanitizers, and links
+ * it into the server. Outside fuzzfarm, the server runs as usual.
  *
  * The layout of the shared memory is also in shared_memory.py and fuzzfarm_coverage.go. Threads and
  * forked processes write to it without locks, since a lost update only looks like an unstable edge.
@@ -90,6 +90,9 @@ void __sanitizer_cov_trace_pc(void) {
   previous = block >> 1;
 }
 
+/* fuzzfarm marks the log as full while it has no use for the operands. */
+static inline int is_logging(void) { return shared && shared->entry_count < ENTRIES; }
+
 /* Return the log entry for a comparison, or NULL if it is a repeat or its site has used up its
  * share. The shares keep loop counters from filling the log. */
 static inline struct operand *entry(uintptr_t caller, uint64_t hash, int share) {
@@ -110,7 +113,7 @@ static void store(volatile struct operand *operand, const uint8_t *bytes, size_t
 
 /* C widens a char to an int before a comparison, so common leading zeros are left out. */
 static inline void log_numbers(uintptr_t caller, uint64_t a, uint64_t b, int share) {
-  struct operand *pair = shared && a != b ? entry(caller, MIX(MIX(a, 0), b), share) : NULL;
+  struct operand *pair = is_logging() && a != b ? entry(caller, MIX(MIX(a, 0), b), share) : NULL;
   if (!pair) return;
   size_t size = (a | b) >> 32 ? 8 : (a | b) >> 16 ? 4 : (a | b) >> 8 ? 2 : 1;
   store(pair, (const uint8_t *)&a, size);
@@ -126,7 +129,7 @@ static size_t measure(const uint8_t *bytes, size_t limit, int is_text, uint64_t 
 }
 
 static void log_bytes(uintptr_t caller, const void *a, const void *b, size_t limit, int is_text) {
-  if (!shared) return;
+  if (!is_logging()) return;
   uint64_t hash = 1;
   size_t a_size = measure(a, limit, is_text, &hash), b_size = measure(b, limit, is_text, &hash);
   struct operand *pair = entry(caller, hash, STRINGS_PER_SITE);
@@ -144,7 +147,7 @@ TRACE(cmp8, uint64_t) TRACE(const_cmp8, uint64_t)
 
 /* `cases` holds the number of cases, their width in bits, and their values. */
 void __sanitizer_cov_trace_switch(uint64_t value, uint64_t *cases) {
-  for (uint64_t i = 0; shared && i < cases[0] && i < STRINGS_PER_SITE; i++)
+  for (uint64_t i = 0; is_logging() && i < cases[0] && i < STRINGS_PER_SITE; i++)
     log_numbers(CALLER + i, cases[2 + i], value, NUMBERS_PER_SITE / 2);
 }
 

@@ -1,8 +1,8 @@
 //go:build fuzzfarm
 
 // This file passes a Go server's comparison operands to fuzzfarm, and lets a build with
-// -d=libfuzzer link without cgo. Copy it into the server's main package; `fuzz doctor` prints the
-// commands. Outside fuzzfarm, the server runs as usual.
+// -d=libfuzzer link without cgo. A build with coverage adds it to the server's main package.
+// Outside fuzzfarm, the server runs as usual.
 //
 // The compiler instruments this file too. A comparison of integers or strings in a hook would call
 // the hook again, so the hooks use only arithmetic, Booleans and pointers.
@@ -55,6 +55,15 @@ func init() {
 //go:norace
 func fuzzfarmLess(a, b uint64) bool { return fuzzfarmTruth[(a-b)>>63] }
 
+// fuzzfarmIsLogging returns false if the log is full. fuzzfarm marks it so while it has no use for
+// the operands.
+//
+//go:nosplit
+//go:norace
+func fuzzfarmIsLogging() bool {
+	return fuzzfarmShared != nil && fuzzfarmLess(fuzzfarmShared.entryCount, 1<<11)
+}
+
 // fuzzfarmEntry returns the log entry for a comparison, or nil if it is a repeat or its site has
 // used up its share.
 //
@@ -62,9 +71,6 @@ func fuzzfarmLess(a, b uint64) bool { return fuzzfarmTruth[(a-b)>>63] }
 //go:norace
 func fuzzfarmEntry(site uint, hash, share uint64) *[2]fuzzfarmOperand {
 	shared := fuzzfarmShared
-	if shared == nil {
-		return nil
-	}
 	used := &shared.entriesOfSite[uint64(site)*fuzzfarmMix>>52]
 	isLogged, index := &shared.isLogged[hash>>50], shared.entryCount
 	if *isLogged || !fuzzfarmLess(uint64(*used), share) || !fuzzfarmLess(index, 1<<11) {
@@ -79,7 +85,7 @@ func fuzzfarmEntry(site uint, hash, share uint64) *[2]fuzzfarmOperand {
 //go:nosplit
 //go:norace
 func fuzzfarmNumbers(a, b uint64, site uint) {
-	if difference := a ^ b; !fuzzfarmTruth[(difference|-difference)>>63] {
+	if difference := a ^ b; !fuzzfarmIsLogging() || !fuzzfarmTruth[(difference|-difference)>>63] {
 		return
 	}
 	if pair := fuzzfarmEntry(site, (a*fuzzfarmMix^b)*fuzzfarmMix, fuzzfarmNumbersPerSite); pair != nil {
@@ -108,6 +114,9 @@ func fuzzfarmStore(operand *fuzzfarmOperand, text string, hash uint64) uint64 {
 //go:linkname fuzzfarmStrings runtime.libfuzzerHookStrCmp
 //go:norace
 func fuzzfarmStrings(a, b string, site uint) {
+	if !fuzzfarmIsLogging() {
+		return
+	}
 	var first, second fuzzfarmOperand
 	hash := fuzzfarmStore(&second, b, fuzzfarmStore(&first, a, 0))
 	if pair := fuzzfarmEntry(site, hash, fuzzfarmStringsPerSite); pair != nil {
