@@ -87,7 +87,7 @@ def subject_digest(selected: Selected) -> str:
 
 
 def outside_python(selected: Selected) -> str:
-    """Return why coverage.py cannot measure a subject, or "" if its code runs in the worker."""
+    """Return why `fuzz coverage` cannot measure a subject, or "" if it can."""
     from fuzzfarm.targets.discovery import server_subjects
     from fuzzfarm.targets.frontends.cluster import describing as clusters
     from fuzzfarm.targets.toolkit.servers import python_probe
@@ -95,8 +95,8 @@ def outside_python(selected: Selected) -> str:
     subject = selected.subject
     if clusters.entry_of(subject):
         return "the nodes of a cluster are separate programs; use their language's coverage tool"
-    if selected.program is not None:
-        return "the code under test is a separate program; use its language's coverage tool"
+    if selected.program is not None or selected.entry.get("coverage"):
+        return ""
     if subject.instrument or subject.argument == OBJECT:
         return ""
     entry = server_subjects.entry_of(subject)
@@ -105,6 +105,8 @@ def outside_python(selected: Selected) -> str:
     is_server = entry or subject.argument == server_subjects.ADDRESS
     if selected.is_users and not is_server:
         return ""
+    if entry and entry.command:
+        return "its server is not instrumented; give it `build` and `coverage = true`"
     return "the code under test is a separate program; use its language's coverage tool"
 
 

@@ -19,7 +19,7 @@ from fuzzfarm.harness.workers.instrumentation import code_words, omissions
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import vocabulary
-from fuzzfarm.targets.toolkit.program.settings import in_record
+from fuzzfarm.targets.toolkit.program.settings import ProgramSettings, in_record
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
@@ -37,16 +37,18 @@ _RECENT: Final = 64
 class Guide:
     """The coverage of the job's server, one execution at a time."""
 
-    def __init__(self, name: str, secrets: tuple[str, ...]) -> None:
+    def __init__(self, name: str, secrets: tuple[str, ...], *, learns_words: bool = True) -> None:
         self._name = name
         self._secrets = secrets
+        self._learns_words = learns_words
         self._coverage: Coverage | None = None
         self._began_s = 0.0
         self._executions = 0
         self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
         self.is_screening = False
-        """Whether executions report neither comparisons nor muted edges, which saves most time."""
-        self._needs_operands = False
+        """Whether executions leave out the muted edges, which saves most of the time."""
+        self.compares = True
+        """Whether executions record the operands of comparisons."""
 
     def started(self, coverage: Coverage | None) -> None:
         """Follow a server that has just started. `coverage` is None without instrumentation."""
@@ -64,12 +66,10 @@ class Guide:
         """Discard the coverage of the previous execution."""
         if self._coverage is not None:
             self._executions += 1
-            if self._executions.bit_count() == 1:  # a Python server imports modules at any time
+            # A Python server imports modules at any time.
+            if self._learns_words and self._executions.bit_count() == 1:
                 self._learn(self._coverage.words())
-            if self.is_screening and not self._needs_operands:
-                self._coverage.begin_screened()
-            else:
-                self._coverage.begin()
+            self._coverage.begin(is_screened=self.is_screening, compares=self.compares)
             self._began_s = time.monotonic()
 
     def mute(self, edges: Iterable[int]) -> None:
@@ -80,11 +80,12 @@ class Guide:
     @contextlib.contextmanager
     def comparing(self) -> Iterator[None]:
         """Record the comparisons of the executions in this block."""
-        self._needs_operands = True
+        before = self.compares, self.is_screening
+        self.compares = self.is_screening = True
         try:
             yield
         finally:
-            self._needs_operands = False
+            self.compares, self.is_screening = before
 
     def _learn(self, found: Sequence[bytes]) -> None:
         if new := tuple(set(found).difference(vocabulary.words())):
@@ -116,30 +117,34 @@ class Guide:
 
 def start(spec: Spec, loaded: Loaded) -> Guide | None:
     """Return the guide that follows the user's server or program, if the job starts one."""
-    described = loaded.subject.described
-    if described and loaded.subject.of_target:
-        program = in_record(described.settings)
-        if program and spec.deterministic:
-            return None
-        if program:
-            return _following(program.subject, spec)
-    scheme, _, name = spec.subject.partition("://")
-    entry = None
-    if scheme == "server" and described:
-        from fuzzfarm.targets.toolkit.servers.settings import from_record
-
-        entry = from_record(described.settings)
-    server_probes.request(spec, pathlib.Path(spec.folder), is_guided=True)
-    if scheme == "tcp" or (entry and not entry.command):
-        omissions.report("server", [name], BY_ADDRESS)
-    elif entry and not spec.deterministic:  # a server's threads and timers would make the run vary
-        return _following(entry.name, spec)
-    return None
-
-
-def _following(name: str, spec: Spec) -> Guide:
+    scheme, _, address = spec.subject.partition("://")
+    name = name_of(spec, loaded)
+    if not _program_of(loaded):
+        server_probes.request(spec, pathlib.Path(spec.folder), is_guided=True)
+    if not name and (scheme == "tcp" or (scheme == "server" and loaded.subject.described)):
+        omissions.report("server", [address], BY_ADDRESS)
+    if not name or spec.deterministic:  # threads, timers and random hashes would make a run vary
+        return None
     from fuzzfarm.targets.toolkit.servers.coverage import starts
 
-    guide = Guide(name, spec.secrets)
+    # The grammar has the words for a program, and finding its strings takes a second.
+    guide = Guide(name, spec.secrets, learns_words=not _program_of(loaded))
     starts.listen(name, guide.started)
     return guide
+
+
+def name_of(spec: Spec, loaded: Loaded) -> str:
+    """Return the name under which the job starts a server or a program, or "" if it starts none."""
+    if program := _program_of(loaded):
+        return program.subject
+    if not (spec.subject.startswith("server://") and loaded.subject.described):
+        return ""
+    from fuzzfarm.targets.toolkit.servers.settings import from_record
+
+    entry = from_record(loaded.subject.described.settings)
+    return entry.name if entry.command else ""
+
+
+def _program_of(loaded: Loaded) -> ProgramSettings | None:
+    described = loaded.subject.described
+    return in_record(described.settings) if described and loaded.subject.of_target else None

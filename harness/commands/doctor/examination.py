@@ -37,7 +37,6 @@ def examine(home: pathlib.Path, registry: Registry, *, everything: bool) -> list
         project.of_cluster_extra(),
         *toolchains.of_toolchains(),
         *of_subjects(registry),
-        *servers.of_flags(),
     ]
     checked = {item.what for item in found}
     return [*found, *(item for item in others if item.what not in checked)]

@@ -29,7 +29,6 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.references import load
 
@@ -283,8 +282,6 @@ def _listed(names: Sequence[str]) -> str:
 def _of_servers(registry: Registry, used: set[str]) -> list[Prerequisite]:
     """Check each server's command, settings and packages, and add the packages to `used`."""
     found = servers.of_servers()
-    if any(item.remedy == servers.NOT_INSTRUMENTED for item in found):
-        found += servers.of_flags(project_root())
     with _reporting("servers", found):
         for entry in attached_servers.entries().values():
             selection = f"{entry.target}@{entry.name}"

@@ -13,16 +13,10 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers import postgresql, prerequisites, python_probe
-from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
+from fuzzfarm.targets.toolkit.servers.coverage import programs
 from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings, filled
 
-NOT_INSTRUMENTED: Final = "`fuzz doctor --all` prints the flags that add coverage"
-_BUILD_FILES: Final = {
-    "clang": ("Makefile", "CMakeLists.txt", "configure", "meson.build", "*.c", "*.cc", "*.cpp"),
-    "Rust": ("Cargo.toml",),
-    "Go": ("go.mod",),
-}
-"""The files that show which toolchain builds a project."""
+NOT_INSTRUMENTED: Final = "give it `build` and `coverage = true`"
 
 
 def of_servers() -> list[Prerequisite]:
@@ -31,15 +25,6 @@ def of_servers() -> list[Prerequisite]:
         return [_server(entry) for entry in attached_servers.entries().values()]
     except FarmError as error:
         return [of_error("servers", error)]
-
-
-def of_flags(project: pathlib.Path | None = None) -> list[Prerequisite]:
-    """List the flags that build a server with coverage, for a project's toolchains or for all."""
-    return [
-        Prerequisite(f"server flags for {name}", "ok", command)
-        for name, command in build_flags.COMMANDS.items()
-        if project is None or any(any(project.glob(it)) for it in _BUILD_FILES.get(name, ()))
-    ]
 
 
 def of_cluster(entry: ClusterSettings) -> Prerequisite:
@@ -90,6 +75,8 @@ def _server(entry: ServerSettings) -> Prerequisite:
         )
     if python_probe.is_python(entry):
         return Prerequisite(what, "ok", "Python code is instrumented when it starts", required=True)
+    if entry.coverage:
+        return Prerequisite(what, "ok", "a run builds it with coverage", required=True)
     found = [_program(word, entry) for word in entry.command]
     if entry.build and not found[0]:
         return Prerequisite(what, "ok", f"a run builds {entry.command[0]}", required=True)

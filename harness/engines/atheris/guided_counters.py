@@ -2,46 +2,64 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence, Sized
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
-from fuzzfarm.harness.workers.instrumentation.coverage import LEAST_COUNTED, Counters, ExtraCounters
+from fuzzfarm.harness.workers.instrumentation import feature_keys
+from fuzzfarm.harness.workers.instrumentation.coverage import LEAST_COUNTED, Counters
 from fuzzfarm.harness.workers.server_guidance import Guide
+from fuzzfarm.targets.toolkit.servers.coverage.features import edges_of
 
-SERVER_EDGES: Final = 1 << 16
-"""The number of a server's edges that can be reached before two share a counter."""
+_FIRST_NUMBER: Final = -1 << 62
+"""The number by which `feature_keys` knows the first edge. Other counters have higher ones."""
 
 
 class GuidedCounters:
-    """The `coverage.Counters` of a job with a guide. A screened execution gets only new edges."""
+    """The `coverage.Counters` of a job with a guide.
+
+    A counter belongs to an edge, or to the counter `~key` of this process, in the order of their
+    discovery. A screened execution reports only edges that no kept input has.
+    """
 
     def __init__(self, own: Counters, guide: Guide) -> None:
         self._own = own
         self._guide = guide
-        self._edges = ExtraCounters("server", SERVER_EDGES)
-        self._known = 0
-        self.news = own.news
+        self._keys: list[int] = []
+        self._indexes: dict[int, int] = {}
+        self._latest: Sequence[int] = ()
+        """The edges of the current execution."""
+        self._new: list[int] = []
+        self._known = self._own_known = 0
+        self.news: Sized = self
         self.begin = own.begin
-        self.take_news = own.take_news
-        self.clear = own.clear
-        self.copy = own.copy
-        self.number_at = own.number_at
-        self.has_any = own.has_any
+        guide.compares = False
+
+    def __len__(self) -> int:
+        return len(self._new) or len(self._own.news)
 
     def around(self, run: Callable[[bytes, Any], object]) -> Callable[[bytes, Any], object]:
         """Return `run` with the server's edges counted as branches, and slow inputs ignored."""
-        guide, count = self._guide, self._edges.count
+        guide = self._guide
 
         def guided(data: bytes, subject: Any) -> object:
             guide.begin()
             result = run(data, subject)
             edges = guide.end()
-            for edge in edges or ():
-                count(edge)
-            return ExecutionOutcome.IGNORED if edges is None else result
+            if edges is None:
+                return ExecutionOutcome.IGNORED
+            self._latest = edges
+            if guide.is_screening:
+                self._new += edges
+            return result
 
         return guided
+
+    def take_news(self) -> int:
+        """See `Counters`."""
+        keys = [*self._new, *(~index for index in _indexes_in(self._own.take_news()))]
+        self._new.clear()
+        return int.from_bytes(self._marked(keys), "little") if keys else 0
 
     def count_all(self) -> None:
         """See `Counters`."""
@@ -50,15 +68,57 @@ class GuidedCounters:
 
     def screen(self, known: int) -> bool:
         """See `Counters`."""
-        self._guide.is_screening = self._own.screen(known)
-        if self._guide.is_screening and known != self._known:
-            new = (known & ~self._known).to_bytes((known.bit_length() + 7) // 8, "little")
+        if known != self._known:
+            keys = [self._keys[index] for index in _indexes_in(known & ~self._known)]
             self._known = known
-            index = -1
-            while (index := new.find(1, index + 1)) >= 0:
-                self._guide.mute(self._edges.ids.get(self.number_at(index), ()))
+            self._own_known |= sum(1 << 8 * ~key for key in keys if key < 0)
+            self._guide.mute(key for key in keys if key >= 0)
+        self._guide.is_screening = self._own.screen(self._own_known)
         return self._guide.is_screening
 
     def counted_share(self, execution_s: float) -> float:
         """See `Counters`. Counting adds little, because the edges have no hit counts."""
         return LEAST_COUNTED if self._guide.is_active else self._own.counted_share(execution_s)
+
+    def clear(self) -> None:
+        """See `Counters`."""
+        self._latest = ()
+        self._own.clear()
+
+    def copy(self) -> bytes:
+        """See `Counters`."""
+        own = self._own.copy()
+        taken = edges_of(own, 0)
+        counters = self._marked([*self._latest, *(~index for index in taken)])
+        for index in taken:
+            counters[self._indexes[~index]] = own[index]
+        return bytes(counters)
+
+    def number_at(self, index: int) -> int:
+        """See `Counters`."""
+        key = self._keys[index]
+        if key < 0:
+            return self._own.number_at(~key)
+        feature_keys.record_foreign(_FIRST_NUMBER + key, ("server", key))
+        return _FIRST_NUMBER + key
+
+    def has_any(self) -> bool:
+        """See `Counters`."""
+        return bool(self._keys) or self._own.has_any()
+
+    def _marked(self, keys: Iterable[int]) -> bytearray:
+        """Return all counters, with 1 for these keys. An unknown key gets a counter."""
+        indexes = self._indexes
+        counters = bytearray(len(indexes))
+        for key in keys:
+            try:
+                counters[indexes[key]] = 1
+            except KeyError:
+                indexes[key] = len(self._keys)
+                self._keys.append(key)
+                counters.append(1)
+        return counters
+
+
+def _indexes_in(branches: int) -> list[int]:
+    return edges_of(branches.to_bytes((branches.bit_length() + 7) // 8, "little"), 0)

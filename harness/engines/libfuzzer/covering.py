@@ -14,7 +14,7 @@ import itertools
 import pathlib
 import re
 import shutil
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits, Hits, merged
@@ -48,10 +48,12 @@ _REPORT: Final = re.compile(r"<(?:__[am]san_(?:report|warning)|__stack_chk_fail|
 """The calls on paths without a counter that normally do not run."""
 _PIECE_BYTES: Final = 2 << 20
 """The amount of machine code that is examined at once, which bounds the memory for its text."""
-_GENERATED: Final = re.compile(r"\w+\.module_[cd]tor|_GLOBAL__sub_I_|__cxx_global_|__clang_call_")
+GENERATED: Final = re.compile(
+    r"\w+\.module_[cd]tor|(?:_GLOBAL_)?_sub_[DI]_|__cxx_global_|__clang_call_"
+)
 """The names of the functions that the compiler adds."""
 _FLAGS: Final = f"build with {' '.join(coverage_build.FLAGS)}"
-_DERIVED: Final = "the lines are derived from basic blocks, without code that the compiler removed"
+DERIVED: Final = "the lines are derived from basic blocks, without code that the compiler removed"
 _LIBRARY: Final = re.compile(
     r"/(?:registry/src|git/checkouts|rustlib/src|libfuzzer-sys[^/]*|compiler-rt|include/c\+\+"
     r"|lib/clang|sysroot/usr)/|/(?:vendor|build/[^/]+/out)/.*\.rs$"
@@ -84,13 +86,13 @@ def cover(task: CoverageTask) -> Hits:
     modules = coverage_run.modules_of(Binary({**record, "binary": plan.binary}, selected.check))
     files, notes = _exact(plan, modules, task.scratch), []
     if files is None:
-        notes.append(f"{_DERIVED}; for exact lines, {plan.fix}")
+        notes.append(f"{DERIVED}; for exact lines, {plan.fix}")
         pairs = zip(modules, answer["blocks"], strict=True)
         files = [file for pair in pairs for file in lines_of(*pair)]
     if answer["failing"] and not answer["has_failing_paths"]:
         why = settings.no_preload or "the binary cannot preload a library"
         notes.append(f"the paths of the failing inputs are missing, because {why}")
-    own = merged(_own(files, plan.copy, task.home))
+    own = merged(without_libraries(files, plan.copy, task.home))
     if not own:
         raise FarmError(
             f"{portable(pathlib.Path(settings.binary))} names no source file that exists here: "
@@ -154,7 +156,7 @@ def _exact(
     return None
 
 
-def _own(
+def without_libraries(
     files: Iterable[FileHits], copy: coverage_build.Copy | None, home: pathlib.Path
 ) -> Iterator[FileHits]:
     """Yield the files that exist and belong to no library, with their real paths."""
@@ -176,16 +178,35 @@ def lines_of(module: CoveredBinary, reached: Collection[int]) -> list[FileHits]:
 
     Raise MissingError if a tool is missing.
     """
+    table = counters_in_table(module, reached)
+    return lines_in(module, _functions(module), lambda _: table)
+
+
+def counters_in_table(module: CoveredBinary, reached: Collection[int]) -> dict[int, bool]:
+    """Return whether each block in LLVM's table was hit, given the indices of those counters."""
     counters = dict.fromkeys(module.elf.blocks, False)
-    counters |= {module.elf.blocks[index]: True for index in reached}
+    return counters | {module.elf.blocks[index]: True for index in reached}
+
+
+def lines_in(
+    module: CoveredBinary,
+    spans: Sequence[range],
+    counters_of: Callable[[Sequence[Instruction]], Mapping[int, bool]],
+) -> list[FileHits]:
+    """Return the coverage of the functions at some addresses. Raise like `lines_of`.
+
+    `counters_of` returns whether each counted block of a function was hit, by its address.
+    """
     lines = collections.defaultdict[str, dict[int, tuple[bool, int]]](dict)
     functions = collections.defaultdict[str, dict[str, FunctionHits]](dict)
-    for _, piece in itertools.groupby(_functions(module), lambda it: it.start // _PIECE_BYTES):
+    for _, piece in itertools.groupby(spans, lambda it: it.start // _PIECE_BYTES):
         ran, is_pinned = set[int](), dict[int, bool]()
         for code in _disassembled(module, [*piece]):
+            if not (counters := counters_of(code)):
+                continue
             ran |= executed_instructions(code, counters)
             is_pinned |= {it.address: it.is_pinned or it.address in counters for it in code}
-        for address, name, file, line in _frames(module, [*is_pinned]):
+        for address, name, file, line in frames(module, [*is_pinned]):
             count = int(address in ran)
             # The optimizer moves other instructions out of branches, so the pinned ones decide.
             lines[file][line] = max(lines[file].get(line, (False, 0)), (is_pinned[address], count))
@@ -207,7 +228,7 @@ def _functions(module: CoveredBinary) -> list[range]:
     """Return the addresses of each function that has counters."""
     starts = set(module.elf.blocks)
     symbols = module.elf.symbols or module.elf.unnamed_functions
-    own = (it for it in symbols if it.address in starts and not _GENERATED.match(it.name))
+    own = (it for it in symbols if it.address in starts and not GENERATED.match(it.name))
     return [*dict.fromkeys(range(it.address, it.address + it.size) for it in own)]
 
 
@@ -221,7 +242,7 @@ def _disassembled(module: CoveredBinary, functions: Sequence[range]) -> Iterator
         yield code[first:last]
 
 
-def _frames(module: CoveredBinary, addresses: Sequence[int]) -> Iterator[tuple[int, str, str, int]]:
+def frames(module: CoveredBinary, addresses: Sequence[int]) -> Iterator[tuple[int, str, str, int]]:
     """Yield the function, file and line of each address, and those of the calls that inline it."""
     tool = _required(symbolizer.find_program(), "addr2line")
     stdin = "".join(f"{it:#x}\n" for it in addresses)
@@ -249,11 +270,15 @@ class Instruction(NamedTuple):
     operands: str
 
     @property
+    def is_call(self) -> bool:
+        """Whether it calls a function."""
+        return self.mnemonic.startswith(("call", "bl"))
+
+    @property
     def is_pinned(self) -> bool:
         """Whether it is a call or a jump, which the compiler cannot move to another branch."""
-        is_call = self.mnemonic.startswith(("call", "bl"))
         return not _REPORT.search(self.operands) and (
-            is_call or bool(_JUMP.fullmatch(self.mnemonic))
+            self.is_call or bool(_JUMP.fullmatch(self.mnemonic))
         )
 
 

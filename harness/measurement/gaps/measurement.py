@@ -86,7 +86,7 @@ def _collect(
         found.suites.append(suite)
         inputs, failing = len(suite.inputs), len(suite.failing.difference(paths))
         notes, late, unit = suite.notes, suite.late, "test"
-    elif job.usual_engine.cover is None:
+    elif measuring.tool_of(job) is None:
         found.traces.append(folder)
         of_corpus = line_coverage.trace(job, paths, folder, always_loads=True)
         of_crashes = line_coverage.trace_crashes(job, store, crashes, folder)

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 import pathlib
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, Hits
@@ -15,6 +15,7 @@ from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.measurement.blockers.results import Uncalled
 from fuzzfarm.harness.measurement.blockers.source import short_path
+from fuzzfarm.harness.measurement.native_coverage import program_lines
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import deadlines
@@ -31,13 +32,20 @@ def contents(paths: Iterable[pathlib.Path]) -> Iterator[bytes]:
             yield path.read_bytes()
 
 
+def tool_of(job: Job) -> Callable[[CoverageTask], Hits] | None:
+    """Return the function that measures a job, or None if its code is Python."""
+    if job.selected.program or job.selected.entry.get("coverage"):
+        return program_lines.cover
+    return job.usual_engine.cover
+
+
 def measure(job: Job, inputs: Iterable[bytes], home: pathlib.Path, shared: pathlib.Path) -> Hits:
     """Run each distinct input once, and return the coverage that the job's engine reports.
 
     `shared` is a temporary folder for all jobs of the command.
     """
-    cover = job.usual_engine.cover
-    assert cover is not None, "the caller has chosen the engine's own tool"
+    cover = tool_of(job)
+    assert cover is not None, "coverage.py measures all other jobs"
     with tempfile.TemporaryDirectory(dir=shared) as name:
         scratch = pathlib.Path(name, "scratch")
         folder = pathlib.Path(name, "inputs")

@@ -31,7 +31,7 @@ _SIMILAR: Final = 0.3
 _LEAST_SPACES: Final = 0.06
 """The share of spaces among the characters of any code that has kept its layout."""
 _STRING: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
-_STRING_OR_COMMENT: Final = re.compile(rf"({_STRING}|\\.)|//[^\n]*|/\*.*?\*/", re.DOTALL)
+STRING_OR_COMMENT: Final = re.compile(rf"({_STRING}|\\.)|//[^\n]*|/\*.*?\*/", re.DOTALL)
 _TOKEN: Final = re.compile(r"[\w$]+|[^\s(){},;'\"`]")
 """A word or an operator. Compilers and formatters add and remove the other characters."""
 _DECLARATIONS: Final = frozenset(("const", "let", "var", "export"))
@@ -67,7 +67,7 @@ class Code:
     """One version of a file in JavaScript or TypeScript."""
 
     def __init__(self, text: str) -> None:
-        self.text = _STRING_OR_COMMENT.sub(lambda found: found[1] or " ", text)
+        self.text = STRING_OR_COMMENT.sub(lambda found: found[1] or " ", text)
         """The text without its comments."""
 
     def equals(self, other: Code) -> bool:

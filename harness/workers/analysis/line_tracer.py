@@ -119,15 +119,15 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> dict[str, object]:
             begun.add(number)
             last_input.write(memory, data)
             os.pwrite(position.fileno(), b"%12d" % number, 0)
-            if not _passes(loaded, data, limit_s or 3 * loaded.check.timeout_s):
+            if not passes(loaded, data, limit_s or 3 * loaded.check.timeout_s):
                 failing.add(number)
     limits.lift_memory_limit()
     (folder / POSITION).unlink()
     return {"inputs": len(begun), "failing": len(failing)}
 
 
-def _passes(loaded: Loaded, data: bytes, limit_s: float) -> bool:
-    # A failing input still counts towards coverage.
+def passes(loaded: Loaded, data: bytes, limit_s: float) -> bool:
+    """Run one input, and return whether it has passed. A failing one counts towards coverage."""
     with contextlib.suppress(BaseException), time_limit.for_one_case(limit_s):
         loaded.run(data, loaded.adapter)
         return True

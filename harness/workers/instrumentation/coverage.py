@@ -32,7 +32,7 @@ COUNTING_SHARE = 0.06
 LEAST_COUNTED = 1 / 32
 """The share of the time that they may take, and the smallest share of executions with them."""
 _extra = 0
-"""The number of branches that `ExtraCounters` has given out without atheris."""
+"""The number of branches that `extra_counters` has given out without atheris."""
 
 
 def features_of(counters: bytes) -> int:
@@ -173,26 +173,24 @@ def collect_custom_coverage() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
     if module is not None:
-        module.listen(ExtraCounters("custom", module.PLACES).count)
+        module.listen(extra_counters("custom", module.PLACES))
 
 
-class ExtraCounters:
-    """Branches outside Python's bytecode. `size` can be reached before two share a counter."""
+def extra_counters(name: str, size: int) -> Callable[[int], None]:
+    """Return a function that counts a hit of the branch with a given ID.
 
-    def __init__(self, name: str, size: int) -> None:
-        self._name = name
-        self._numbers, self._hit = _new_branches(size)
-        self._indexes: dict[int, int] = {}
-        self.ids: dict[int, list[int]] = {}
-        """The IDs of the reached branches, by the number that `Counters.number_at` returns."""
+    `size` branches can be reached before two of them share a counter.
+    """
+    numbers, hit = _new_branches(size)
+    indexes: dict[int, int] = {}
 
-    def count(self, branch: int) -> None:
-        """Count a hit of the branch with a given ID."""
-        if (index := self._indexes.get(branch)) is None:
-            index = self._indexes[branch] = len(self._indexes) % len(self._numbers)
-            feature_keys.record_foreign(self._numbers[index], (self._name, branch))
-            self.ids.setdefault(self._numbers[index], []).append(branch)
-        self._hit(index)
+    def count(branch: int) -> None:
+        if (index := indexes.get(branch)) is None:
+            index = indexes[branch] = len(indexes) % size
+            feature_keys.record_foreign(numbers[index], (name, branch))
+        hit(index)
+
+    return count
 
 
 def _new_branches(size: int) -> tuple[list[int], Callable[[int], None]]:

@@ -106,6 +106,11 @@ class Program:
         if connection is not None and connection.owner == os.getpid():
             connection.close()
 
+    def finish(self) -> None:
+        """Let the program end by itself, if it runs."""
+        if self._connection is not None:
+            self._connection.finish()
+
     def is_running(self, start: int) -> bool:
         """Return whether the run with this value of `starts` is still going on."""
         connection = self._connection
@@ -470,6 +475,12 @@ def close_all() -> None:
     """End the programs of this process, which starts them again when it needs them."""
     for program in _programs.values():
         program.close()
+
+
+def finish_all() -> None:
+    """Let the programs of this process end by themselves."""
+    for program in _programs.values():
+        program.finish()
 
 
 def _recorded(exchange: Exchange) -> Exchange:

@@ -114,6 +114,14 @@ class Connection:
         self._replies = -1
         self.pid = 0
 
+    def finish(self) -> None:
+        """Close the pipe and let the program end by itself, so that it can write its reports."""
+        if self.pid:
+            os.close(self._requests)
+            self._requests = os.open(os.devnull, os.O_WRONLY)
+            self._await_exit()
+        self.stop()
+
     def close(self) -> None:
         """Stop the program, and release the process that guards it."""
         self.stop()

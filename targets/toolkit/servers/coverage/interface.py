@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from fuzzfarm.targets.toolkit.servers.coverage.reader import ServerCoverage
@@ -22,13 +22,11 @@ class Coverage(Protocol):
     def attach(self, pid: int) -> None:
         """Connect to a server that has just become ready."""
 
-    def begin(self) -> None:
-        """Clear the counters and the comparisons before an execution."""
+    def begin(self, *, is_screened: bool = False, compares: bool = True) -> None:
+        """Clear the counters before an execution.
 
-    def begin_screened(self) -> None:
-        """Begin an execution of which only `reached` is needed, and only for unmuted edges.
-
-        That is much faster, above all after another such execution that has reached none.
+        A screened one serves only for `reached`, which then leaves out the muted edges and is much
+        faster. Without `compares`, the server logs no operands.
         """
 
     def mute(self, edges: Iterable[int]) -> None:
@@ -52,6 +50,12 @@ class Coverage(Protocol):
     @property
     def edges(self) -> int:
         """The number of edges with an accepted feature."""
+
+    def by_file(self, edges: Collection[int]) -> dict[str, list[int]]:
+        """Return the indices of some edges among the counters of each compiled file, by its path.
+
+        GCC numbers no edges. Its program gets the flags of all blocks that have ever run instead.
+        """
 
     def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
         """Return the operands of the comparisons since `begin`. Integers are little-endian."""

@@ -16,7 +16,8 @@ SANITIZER_COVERAGE: Final = "SanitizerCoverage"
 GO: Final = "Go"
 PYTHON: Final = "Python"
 MAX_WORDS: Final = 2000
-_INLINE_SECTIONS: Final = (".go.fuzzcntrs", "__sancov_cntrs")
+GO_COUNTERS: Final = ".go.fuzzcntrs"
+_INLINE_SECTIONS: Final = (GO_COUNTERS, "__sancov_cntrs")
 
 
 class Instrumented(NamedTuple):
@@ -30,6 +31,7 @@ class Instrumented(NamedTuple):
     """The addresses, before relocation, of the counters that stay in the process's own memory."""
     code_shift: int
     """The address of the file's code, before relocation, minus its position in the file."""
+    is_program: bool
 
 
 class Loaded(NamedTuple):
@@ -68,7 +70,7 @@ def _instrumented(path: str, _version: object) -> Instrumented | None:
     else:
         return None
     code_shift = file.addresses(".text").start - file.file_offset(".text")
-    return Instrumented(path, kind, guards, inline, code_shift)
+    return Instrumented(path, kind, guards, inline, code_shift, file.is_program)
 
 
 def instrumented_with_libraries(path: str, search_path: str) -> Instrumented | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
@@ -13,6 +13,7 @@ from fuzzfarm.targets.toolkit.servers.coverage.features import (
     SATURATED,
     KnownFeatures,
     edges_beyond,
+    edges_of,
     features_of,
 )
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import MAP_BYTES
@@ -36,8 +37,11 @@ class ServerCoverage:
         """The values with which each of the counters has begun the execution."""
         self._muted = collections.defaultdict[int, bytearray](bytearray)
         """The values for screened executions, by the first edge."""
-        self._is_screening = self._is_unchanged = False
+        self._is_screened = False
+        self._is_ready = False
+        """Whether the counters still have the values for a screened execution."""
         self._first_edges: dict[object, int] = {}
+        self._files: set[programs.Instrumented] = set()
         self._words: dict[str, list[bytes] | None] = {}
         self._pid = self._executions = self._next_survey = self._afl_bytes = 0
         hang_detection.instrumenting.add(self)
@@ -58,21 +62,21 @@ class ServerCoverage:
         self._memory.view[shared_memory.IS_READY] = 1
         self._survey()
 
-    def begin(self) -> None:
-        """Clear the counters and the comparisons before an execution."""
-        self._count_execution()
-        self._start_from([bytes(counters.size) for counters in self._counters])
-        self._is_screening = False
-        self._memory.clear_comparisons()
-
-    def begin_screened(self) -> None:
-        """Begin an execution of which only `reached` is needed, and only for unmuted edges."""
-        self._count_execution()
-        if not (self._is_screening and self._is_unchanged):
-            self._start_from([bytes(self._muted_of(it)[: it.size]) for it in self._counters])
-            self._is_screening = True
+    def begin(self, *, is_screened: bool = False, compares: bool = True) -> None:
+        """Clear the counters before an execution."""
+        self._executions += 1
+        if self._executions == self._next_survey:
+            self._survey()
+        if not (is_screened and self._is_ready):
+            self._starts = [self._start_of(it, is_screened) for it in self._counters]
+            for counters, start in zip(self._counters, self._starts, strict=True):
+                counters.write(start)
+        self._is_screened = is_screened
+        self._is_ready = False  # the execution may fail before `reached` looks at it
+        if compares:
+            self._memory.clear_comparisons()
+        else:
             self._memory.stop_comparisons()
-        self._is_unchanged = False  # the execution may fail before `reached` looks at it
 
     def mute(self, edges: Iterable[int]) -> None:
         """Make screened executions ignore these edges."""
@@ -81,20 +85,11 @@ class ServerCoverage:
             muted = self._muted[edge - offset]
             muted.extend(bytes(max(offset + 1 - len(muted), 0)))
             muted[offset] = SATURATED
-            self._is_unchanged = False
+            self._is_ready = False
 
-    def _muted_of(self, counters: SharedCounters | InlineCounters) -> bytearray:
-        return self._muted[counters.first_edge].ljust(counters.size, b"\0")
-
-    def _count_execution(self) -> None:
-        self._executions += 1
-        if self._executions == self._next_survey:
-            self._survey()
-
-    def _start_from(self, starts: list[bytes]) -> None:
-        self._starts = starts
-        for counters, start in zip(self._counters, starts, strict=True):
-            counters.write(start)
+    def _start_of(self, counters: SharedCounters | InlineCounters, is_screened: bool) -> bytes:
+        muted = self._muted[counters.first_edge][: counters.size] if is_screened else b""
+        return bytes(muted).ljust(counters.size, b"\0")
 
     def new_features(self) -> Sequence[int]:
         """Return the features since `begin` that are neither accepted nor known to be unstable."""
@@ -116,13 +111,31 @@ class ServerCoverage:
         found: list[int] = []
         for counters, start in zip(self._counters, self._starts, strict=True):
             found += edges_beyond(counters.read(), start, counters.first_edge)
-        self._is_unchanged = not found
+        self._is_ready = self._is_screened and not found
         return found
 
     @property
     def edges(self) -> int:
         """The number of edges with an accepted feature."""
         return len(self._known.edges)
+
+    def by_file(self, edges: Collection[int]) -> dict[str, list[int]]:
+        """Return the indices of some edges among the counters of each compiled file."""
+        found = {}
+        modules = {len(module): module.start for module in self._memory.modules()}
+        for file in self._files:
+            if file.inline:
+                first = self._first_inline_edge(file)
+            elif file.guards in modules:
+                first = self._first_edge(programs.SANITIZER_COVERAGE) + modules[file.guards]
+            else:
+                if file.is_program and file.kind == programs.SANITIZER_COVERAGE:
+                    flags = self._memory.view[shared_memory.GCC_BLOCKS :][:MAP_BYTES]
+                    found[file.path] = edges_of(flags.tobytes(), 0)
+                continue
+            own = range(first, first + (len(file.inline) or file.guards))
+            found[file.path] = [edge - first for edge in edges if edge in own]
+        return found
 
     def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
         """Return the operands of the comparisons since `begin`. Integers are little-endian."""
@@ -145,6 +158,7 @@ class ServerCoverage:
         self._next_survey = self._executions + min(3 * self._executions + 2, _SURVEY_INTERVAL)
         loaded = list(programs.loaded_by(self._pid))
         self._words = {it.file.path: self._words.get(it.file.path) for it in loaded} or self._words
+        self._files = {it.file for it in loaded} or self._files
         self._counters = []
         if self._memory.view[shared_memory.IS_PYTHON]:
             self._share(programs.PYTHON, shared_memory.PYTHON_COUNTERS, shared_memory.PYTHON_EDGES)
@@ -154,13 +168,12 @@ class ServerCoverage:
             self._share(programs.SANITIZER_COVERAGE, shared_memory.RUNTIME_COUNTERS, edges + 1)
         for pid, file, addresses in loaded:
             if addresses:
-                # The path is no part of the key, because `go run` builds into a new folder.
-                first_edge = self._first_edge((file.path.rpartition("/")[2], len(addresses)))
+                first_edge = self._first_inline_edge(file)
                 with contextlib.suppress(OSError):  # the process has ended, or changed its user
                     self._counters.append(InlineCounters(pid, addresses, first_edge))
                     self.kind = file.kind
         self._starts = [bytes(counters.size) for counters in self._counters]
-        self._is_unchanged = False
+        self._is_ready = False
 
     def _afl_size(self, files: set[programs.Instrumented]) -> int:
         """Return the size of AFL++'s map, or 0 if the server does not use it.
@@ -182,6 +195,10 @@ class ServerCoverage:
         view = self._memory.view[start : start + size]
         self._counters.append(SharedCounters(view, self._first_edge(kind)))
         self.kind = kind
+
+    def _first_inline_edge(self, file: programs.Instrumented) -> int:
+        # The path is no part of the key, because `go run` builds into a new folder.
+        return self._first_edge((file.path.rpartition("/")[2], len(file.inline)))
 
     def _first_edge(self, key: object) -> int:
         """Return the number of the first edge of a set of counters. It lasts across restarts."""

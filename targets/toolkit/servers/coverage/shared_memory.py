@@ -7,6 +7,7 @@ runtime/fuzzfarm_coverage.c, followed by the part that only Python servers use.
 from __future__ import annotations
 
 import ctypes
+import itertools
 import os
 import struct
 import weakref
@@ -15,6 +16,9 @@ from typing import Final
 MAP_BYTES: Final = 1 << 22
 """The maximum number of counters of one kind."""
 AFL_COUNTERS: Final = 0
+GCC_BLOCKS: Final = AFL_COUNTERS
+CALL_BYTES: Final = 4
+"""With GCC, there is a flag for every so many bytes of the program, which the call in it sets."""
 RUNTIME_COUNTERS: Final = MAP_BYTES
 _EDGE_COUNT: Final = 2 * MAP_BYTES
 ENTRY_COUNT: Final = _EDGE_COUNT + 4096
@@ -35,6 +39,7 @@ MAX_WORD_BYTES: Final = 1 << 17
 SEGMENT: Final = "FUZZFARM_COVERAGE_V1"
 """The environment variable with the ID of the segment."""
 _COUNT: Final = struct.Struct("Q")
+_MODULES: Final = struct.Struct("511Q")
 _SIZE: Final = WORDS + MAX_WORD_BYTES
 _EMPTY_LOG: Final = bytes(ENTRIES - ENTRY_COUNT)
 _IPC_PRIVATE, _IPC_RMID = 0, 0
@@ -72,6 +77,12 @@ class SharedMemory:
         """The number of counters that the farm's runtime has given out."""
         count: int = _COUNT.unpack_from(self.view, _EDGE_COUNT)[0]
         return min(count, MAP_BYTES - 1)
+
+    def modules(self) -> list[range]:
+        """Return the runtime's counters for each instrumented file."""
+        count, *pairs = _MODULES.unpack_from(self.view, _EDGE_COUNT + _COUNT.size)
+        firsts = sorted(pairs[1::2][:count])
+        return [range(*each) for each in itertools.pairwise((*firsts, self.runtime_edges + 1))]
 
     def clear_comparisons(self) -> None:
         """Empty the log of comparisons."""

@@ -16,12 +16,13 @@
 enum {
   MAP_BYTES = 1 << 22, MODULES = 255, SITES = 1 << 12, PAIRS = 1 << 14, ENTRIES = 1 << 11,
   OPERAND_BYTES = 31, NUMBERS_PER_SITE = 16, STRINGS_PER_SITE = 128, GCC_EDGES = 1 << 16,
+  CALL_BYTES = 4,
 };
 
 struct operand { uint8_t size, bytes[OPERAND_BYTES]; };
 struct module { uint64_t key, first_edge; };
 struct shared {
-  uint8_t afl_counters[MAP_BYTES];
+  uint8_t afl_counters[MAP_BYTES]; /* or, with GCC, a flag for each block, by its address */
   uint8_t counters[MAP_BYTES];
   uint64_t edge_count, module_count;
   struct module modules[MODULES];
@@ -35,6 +36,11 @@ struct shared {
 /* fuzzfarm recognizes an instrumented file by this section, which `strip` keeps. */
 __attribute__((used, section(".fuzzfarm"))) static const volatile char version = 1;
 static struct shared *shared;
+/* The hooks run millions of times a second, so these two spare them the test of `shared`. */
+static uint8_t unattached, *counters = &unattached;
+static uint64_t full_log = ENTRIES, *entry_count = &full_log;
+/* The linker puts this symbol at the first byte of the file. */
+extern const char __ehdr_start[] __attribute__((visibility("hidden")));
 
 #define CALLER ((uintptr_t)__builtin_return_address(0))
 #define MIX(hash, value) (((hash) ^ (value)) * 0x9e3779b97f4a7c15u)
@@ -42,7 +48,10 @@ static struct shared *shared;
 static void attach(void) {
   const char *id = shared || !version ? NULL : getenv("FUZZFARM_COVERAGE_V1");
   void *memory = id ? shmat(atoi(id), NULL, 0) : (void *)-1;
-  if (memory != (void *)-1) shared = memory;
+  if (memory == (void *)-1) return;
+  shared = memory;
+  counters = shared->counters;
+  entry_count = &shared->entry_count;
 }
 
 /* Return the first of a module's counters, or 0 if they do not fit. A module keeps its counters
@@ -63,8 +72,8 @@ static uint64_t reserve(const void *address, uint64_t edges) {
 }
 
 static inline void count(uint64_t edge) {
-  uint8_t hits = shared->counters[edge];
-  if (hits != UINT8_MAX) shared->counters[edge] = hits + 1;
+  uint8_t hits = counters[edge];
+  if (__builtin_expect(hits != UINT8_MAX, 0)) counters[edge] = hits + 1;
 }
 
 void __sanitizer_cov_trace_pc_guard_init(uint32_t *start, uint32_t *stop) {
@@ -74,9 +83,7 @@ void __sanitizer_cov_trace_pc_guard_init(uint32_t *start, uint32_t *stop) {
   while (edge && start < stop) *start++ = edge++;
 }
 
-void __sanitizer_cov_trace_pc_guard(uint32_t *guard) {
-  if (*guard && shared) count(*guard);
-}
+void __sanitizer_cov_trace_pc_guard(uint32_t *guard) { count(*guard); }
 
 /* GCC reports blocks and does not number them, so an edge is a hash of two blocks in a row. Their
  * distance from this file is the same after a restart. */
@@ -85,13 +92,15 @@ void __sanitizer_cov_trace_pc(void) {
   static __thread uint64_t previous;
   if (!shared) return;
   if (!first) first = reserve(&first, GCC_EDGES);
+  uint64_t place = (CALLER - (uintptr_t)__ehdr_start) / CALL_BYTES; /* for `fuzz coverage` */
+  if (place < MAP_BYTES) shared->afl_counters[place] = 1;
   uint64_t block = MIX(CALLER - (uintptr_t)attach, 0) >> 40;
   count(first + (block ^ previous) % GCC_EDGES);
   previous = block >> 1;
 }
 
 /* fuzzfarm marks the log as full while it has no use for the operands. */
-static inline int is_logging(void) { return shared && shared->entry_count < ENTRIES; }
+static inline int is_logging(void) { return __builtin_expect(*entry_count < ENTRIES, 0); }
 
 /* Return the log entry for a comparison, or NULL if it is a repeat or its site has used up its
  * share. The shares keep loop counters from filling the log. */
@@ -112,8 +121,9 @@ static void store(volatile struct operand *operand, const uint8_t *bytes, size_t
 }
 
 /* C widens a char to an int before a comparison, so common leading zeros are left out. */
-static inline void log_numbers(uintptr_t caller, uint64_t a, uint64_t b, int share) {
-  struct operand *pair = is_logging() && a != b ? entry(caller, MIX(MIX(a, 0), b), share) : NULL;
+__attribute__((noinline)) static void log_numbers(uintptr_t caller, uint64_t a, uint64_t b,
+                                                  int share) {
+  struct operand *pair = a != b ? entry(caller, MIX(MIX(a, 0), b), share) : NULL;
   if (!pair) return;
   size_t size = (a | b) >> 32 ? 8 : (a | b) >> 16 ? 4 : (a | b) >> 8 ? 2 : 1;
   store(pair, (const uint8_t *)&a, size);
@@ -138,8 +148,10 @@ static void log_bytes(uintptr_t caller, const void *a, const void *b, size_t lim
   store(pair + 1, b, b_size);
 }
 
-#define TRACE(name, type) \
-  void __sanitizer_cov_trace_##name(type a, type b) { log_numbers(CALLER, a, b, NUMBERS_PER_SITE); }
+#define TRACE(name, type)                                          \
+  void __sanitizer_cov_trace_##name(type a, type b) {              \
+    if (is_logging()) log_numbers(CALLER, a, b, NUMBERS_PER_SITE); \
+  }
 TRACE(cmp1, uint8_t) TRACE(const_cmp1, uint8_t)
 TRACE(cmp2, uint16_t) TRACE(const_cmp2, uint16_t)
 TRACE(cmp4, uint32_t) TRACE(const_cmp4, uint32_t)

@@ -1,0 +1,103 @@
+"""Measures the lines that inputs reach in a program or a compiled server.
+
+It needs no further build: the lines follow from the counters that guide the search.
+"""
+
+from __future__ import annotations
+
+import itertools
+import pathlib
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.engines.hit_counts import FileHits, Hits, merged
+from fuzzfarm.harness.engines.interface import CoverageTask
+from fuzzfarm.harness.engines.libfuzzer import covering
+from fuzzfarm.harness.engines.libfuzzer.coverage_run import CoveredBinary
+from fuzzfarm.harness.engines.libfuzzer.covering import Instruction
+from fuzzfarm.harness.measurement.native_coverage import node_lines, program_run
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.support import checkouts
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.servers.coverage.programs import GO_COUNTERS
+from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import CALL_BYTES
+
+_REFERENCE: Final = re.compile(r"# (?:0x)?([0-9a-f]+) <")
+"""The comment in which objdump resolves an address that is relative to the instruction."""
+_GCC_CALL: Final = re.compile(r"<__sanitizer_cov_trace_pc(?:@plt)?>")
+_INSTALLED: Final = frozenset(("node_modules", "vendor"))
+
+
+def cover(task: CoverageTask) -> Hits:
+    """Return the coverage of the repository's own sources. Raise FarmError if there is none."""
+    answer = task.run(task.selected, [program_run.__name__])
+    top = checkouts.top_of(project_root())
+    program = task.selected.program
+    generated = program.glue_files[1:] if program else ()
+
+    def is_own(name: str) -> bool:
+        path = pathlib.Path(name).resolve()
+        if not path.is_relative_to(top) or str(path) in generated or not path.is_file():
+            return False
+        is_state = path.is_relative_to(task.home.resolve())
+        return not is_state and _INSTALLED.isdisjoint(path.relative_to(top).parts)
+
+    files = [*node_lines.files_in(task.scratch / program_run.NODE_REPORTS, is_own)]
+    for path, reached in answer["files"].items():
+        files += _of_binary(path, set(reached), is_own)
+    own = merged(covering.without_libraries(files, None, task.home))
+    if not own:
+        raise FarmError(
+            f"{short_form(task.selected.name)} has reported no source file of this repository: "
+            "give it a `build` that keeps debug information, and `coverage = true`"
+        )
+    notes = [covering.DERIVED] if answer["files"] else []
+    if count := answer.get("generated"):
+        notes.append(f"{count:,} generated inputs ran as well, because no corpus is kept")
+    late = len(task.inputs) - answer["inputs"]
+    return Hits(own, answer["inputs"], answer["failing"], tuple(notes), late)
+
+
+def _of_binary(
+    path: str, reached: Collection[int], is_own: Callable[[str], bool]
+) -> list[FileHits]:
+    content = elf.read(path)
+    if content is None:
+        return []
+    module = CoveredBinary(path, content)
+    text = content.addresses(".text")
+    written = (it for it in content.symbols if not covering.GENERATED.match(it.name))
+    sizes = {it.address: it.size for it in written if it.address in text}
+    # Most of a program is the code of libraries, whose lines would take minutes.
+    starts = {at for at, _, file, _ in covering.frames(module, [*sizes]) if is_own(file)}
+    functions = [range(start, start + sizes[start]) for start in sorted(starts)]
+    table = covering.counters_in_table(module, reached) if content.blocks else {}
+
+    def counters(code: Sequence[Instruction]) -> Mapping[int, bool]:
+        if table:
+            return table
+        found = _counters_in_code(content, code, reached)
+        # The prologue comes before the first counter, and runs with it.
+        return found and {code[0].address: next(iter(found.values())), **found}
+
+    return [it for it in covering.lines_in(module, functions, counters) if is_own(it.path)]
+
+
+def _counters_in_code(
+    content: elf.Elf, code: Sequence[Instruction], reached: Collection[int]
+) -> dict[int, bool]:
+    """Return whether each counting instruction has run. Go and GCC keep no table of those."""
+    go_counters = content.addresses(GO_COUNTERS)
+    base = content.addresses(".text").start - content.file_offset(".text")
+    found = {}
+    for instruction, following in itertools.pairwise(code):
+        if instruction.is_call and _GCC_CALL.search(instruction.operands):
+            found[instruction.address] = (following.address - base) // CALL_BYTES in reached
+        elif reference := _REFERENCE.search(instruction.operands):
+            address = int(reference[1], 16)
+            if address in go_counters:
+                found[instruction.address] = address - go_counters.start in reached
+    return found
