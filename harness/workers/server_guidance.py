@@ -11,7 +11,7 @@ import contextlib
 import pathlib
 import statistics
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.workers import server_probes
@@ -22,6 +22,7 @@ from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings, in_record
 
 if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask
     from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
 
 BY_ADDRESS: Final = (
@@ -45,8 +46,8 @@ class Guide:
         self._began_s = 0.0
         self._executions = 0
         self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
-        self.is_screening = False
-        """Whether executions leave out the muted edges, which saves most of the time."""
+        self.ignored: EdgeMask | None = None
+        """The edges that executions leave out. Most of the time goes into listing edges."""
         self.compares = True
         """Whether executions record the operands of comparisons."""
 
@@ -69,23 +70,18 @@ class Guide:
             # A Python server imports modules at any time.
             if self._learns_words and self._executions.bit_count() == 1:
                 self._learn(self._coverage.words())
-            self._coverage.begin(is_screened=self.is_screening, compares=self.compares)
+            self._coverage.begin(self.ignored, compares=self.compares)
             self._began_s = time.monotonic()
-
-    def mute(self, edges: Iterable[int]) -> None:
-        """Leave these edges out while `is_screening` is set."""
-        if self._coverage is not None:
-            self._coverage.mute(edges)
 
     @contextlib.contextmanager
     def comparing(self) -> Iterator[None]:
         """Record the comparisons of the executions in this block."""
-        before = self.compares, self.is_screening
-        self.compares = self.is_screening = True
+        before = self.compares
+        self.compares = True
         try:
             yield
         finally:
-            self.compares, self.is_screening = before
+            self.compares = before
 
     def _learn(self, found: Sequence[bytes]) -> None:
         if new := tuple(set(found).difference(vocabulary.words())):

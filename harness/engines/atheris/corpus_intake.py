@@ -32,7 +32,7 @@ class CorpusIntake:
     def begin(self, *, takes_all: bool) -> None:
         """Run the first inputs. Unless it `takes_all`, leave a part of a large corpus for later."""
         for item in self.backlog.first() if takes_all else self.backlog.opening():
-            self.judge(item, *self._search.take(item.data))
+            self.judge(item, *self._search.take(item.data, is_stored=True))
         while takes_all and self.backlog.has_waiting:
             self.take(self.backlog.portion())
         self.backlog.send()
@@ -45,7 +45,7 @@ class CorpusIntake:
     def take(self, items: Iterable[SharedInput]) -> None:
         """Run these inputs, offer them to the search, and record their verdicts."""
         for item in items:
-            outcome, counters = self._search.take(item.data)
+            outcome, counters = self._search.take(item.data, is_stored=True)
             # Two workers would otherwise take each other's inputs for unnecessary.
             if not item.needed or self._search.stored is not None:
                 self.judge(item, outcome, counters)

@@ -9,10 +9,27 @@ from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.workers.instrumentation import feature_keys
 from fuzzfarm.harness.workers.instrumentation.coverage import LEAST_COUNTED, Counters
 from fuzzfarm.harness.workers.server_guidance import Guide
-from fuzzfarm.targets.toolkit.servers.coverage.features import edges_of
+from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask, edges_of
 
 _FIRST_NUMBER: Final = -1 << 62
 """The number by which `feature_keys` knows the first edge. Other counters have higher ones."""
+
+
+class _Ignored:
+    """A growing set of branches, divided into edges and counters of this process."""
+
+    def __init__(self, keys: Sequence[int]) -> None:
+        self._keys = keys
+        self._branches = 0
+        self.edges = EdgeMask()
+        self.own = 0
+
+    def update(self, branches: int) -> None:
+        if branches != self._branches and (new := branches & ~self._branches):
+            self._branches |= new
+            keys = [self._keys[index] for index in _indexes_in(new)]
+            self.edges.add(key for key in keys if key >= 0)
+            self.own |= sum(1 << 8 * ~key for key in keys if key < 0)
 
 
 class GuidedCounters:
@@ -30,7 +47,8 @@ class GuidedCounters:
         self._latest: Sequence[int] = ()
         """The edges of the current execution."""
         self._new: list[int] = []
-        self._known = self._own_known = 0
+        self._known = _Ignored(self._keys)
+        self._common = _Ignored(self._keys)
         self.news: Sized = self
         self.begin = own.begin
         guide.compares = False
@@ -49,7 +67,7 @@ class GuidedCounters:
             if edges is None:
                 return ExecutionOutcome.IGNORED
             self._latest = edges
-            if guide.is_screening:
+            if guide.ignored is self._known.edges:
                 self._new += edges
             return result
 
@@ -61,20 +79,19 @@ class GuidedCounters:
         self._new.clear()
         return int.from_bytes(self._marked(keys), "little") if keys else 0
 
-    def count_all(self) -> None:
+    def count_all(self, common: int = 0) -> None:
         """See `Counters`."""
-        self._guide.is_screening = False
+        self._common.update(common)
+        self._guide.ignored = self._common.edges if common else None
         self._own.count_all()
 
     def screen(self, known: int) -> bool:
         """See `Counters`."""
-        if known != self._known:
-            keys = [self._keys[index] for index in _indexes_in(known & ~self._known)]
-            self._known = known
-            self._own_known |= sum(1 << 8 * ~key for key in keys if key < 0)
-            self._guide.mute(key for key in keys if key >= 0)
-        self._guide.is_screening = self._own.screen(self._own_known)
-        return self._guide.is_screening
+        self._known.update(known)
+        can_screen = self._own.screen(self._known.own)
+        if can_screen:
+            self._guide.ignored = self._known.edges
+        return can_screen
 
     def counted_share(self, execution_s: float) -> float:
         """See `Counters`. Counting adds little, because the edges have no hit counts."""

@@ -79,7 +79,7 @@ class Measuring(AtherisWorker):
         resource.every = resource.NEVER
         of_needed = of_all = branches = 0
         for item in everything.portion():
-            outcome, counters = self._search.measure(item.data)
+            outcome, counters = self._search.measure(item.data, is_stored=True)
             intake.judge(item, outcome, counters)
             if outcome is None:  # a search counts only the branches of passing inputs, too
                 branches |= branches_of(counters)

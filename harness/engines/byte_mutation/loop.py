@@ -185,7 +185,7 @@ class Search:
 
     def _switch(self) -> None:
         if self._is_counting:
-            self._counters.count_all()
+            self._counters.count_all(self.pool.common)
         else:
             self._is_counting = not self._counters.screen(self.branches)
 
@@ -291,9 +291,14 @@ class Search:
         self._judge(data, outcome)
         return outcome
 
-    def measure(self, data: bytes) -> tuple[ExecutionOutcome | None, bytes]:
-        """Execute an input without keeping it, and return its outcome and its counters."""
-        self._counters.count_all()
+    def measure(
+        self, data: bytes, *, is_stored: bool = False
+    ) -> tuple[ExecutionOutcome | None, bytes]:
+        """Execute an input without keeping it, and return its outcome and its counters.
+
+        They may lack common branches, except for a stored input, whose verdict depends on all.
+        """
+        self._counters.count_all(0 if is_stored else self.pool.common)
         self._counters.clear()
         outcome = self.subject.execute(data)
         counters = self._counters.copy()
@@ -312,10 +317,12 @@ class Search:
         self.resume()
         return outcome
 
-    def take(self, data: bytes) -> tuple[ExecutionOutcome | None, bytes]:
+    def take(
+        self, data: bytes, *, is_stored: bool = False
+    ) -> tuple[ExecutionOutcome | None, bytes]:
         """Execute a seed or a stored input, keep it if it is new, and return as `measure` does."""
         began_s = clock.searching_s()
-        outcome, counters = self.measure(data)
+        outcome, counters = self.measure(data, is_stored=is_stored)
         entry = self._inherited.get(data)
         if entry is not None and outcome is None:
             entry.first = branches_of(counters) & ~self.branches

@@ -73,6 +73,11 @@ class Pool:
         """At each index, the branches that more than that many entries take."""
         self._picks = 0
 
+    @property
+    def common(self) -> int:
+        """The branches that so many entries take that they count for no weight."""
+        return self._shared[-1]
+
     def add(self, entry: Entry) -> None:
         """Keep an input."""
         total = self._limits[-1] if self._limits else 1.0

@@ -49,7 +49,7 @@ def cover(task: CoverageTask) -> Hits:
     for path, reached in answer["files"].items():
         files += _of_binary(path, set(reached), is_own)
     own = merged(covering.without_libraries(files, None, task.home))
-    if not own:
+    if answer["inputs"] and not own:
         raise FarmError(
             f"{short_form(task.selected.name)} has reported no source file of this repository: "
             "give it a `build` that keeps debug information, and `coverage = true`"

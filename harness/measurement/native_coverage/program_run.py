@@ -23,10 +23,11 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.program import calling
 from fuzzfarm.targets.toolkit.servers.coverage import starts
+from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
 
 NODE_REPORTS: Final = "node-coverage"
-GENERATED: Final = 2000
+GENERATED: Final = 1000
 """The number of new inputs for a program without counters, which keeps no corpus."""
 
 
@@ -36,6 +37,7 @@ class _Edges:
     def __init__(self) -> None:
         self.coverage: Coverage | None = None
         self.reached: set[int] = set()
+        self._known = EdgeMask()
 
     def started(self, coverage: Coverage | None) -> None:
         self.coverage = coverage or self.coverage
@@ -45,8 +47,8 @@ class _Edges:
         if self.coverage is not None:
             new = self.coverage.reached()
             self.reached.update(new)
-            self.coverage.mute(new)
-            self.coverage.begin(is_screened=True, compares=False)
+            self._known.add(new)
+            self.coverage.begin(self._known, compares=False)
 
 
 def main(arguments: list[str]) -> int:
@@ -80,7 +82,7 @@ def _measured(spec: Spec, loaded: Loaded) -> dict[str, object]:
         size, rng = loaded.check.max_size_bytes, random.Random(0)
         generated = [loaded.mutate(b"", size, rng) for _ in range(GENERATED)]
         passed += _run(spec, loaded, generated, edges)
-    if not all(passed):  # a program that was killed has lost its counts
+    if calling.has_restarted():  # a program that was killed has lost its counts
         passing = [data for data, ok in zip([*inputs, *generated], passed, strict=False) if ok]
         _run(spec, loaded, passing, edges)
     calling.finish_all()

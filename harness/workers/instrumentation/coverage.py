@@ -85,8 +85,11 @@ class Counters(Protocol):
     def take_news(self) -> int:
         """Return the branches in `news`, and empty it."""
 
-    def count_all(self) -> object:
-        """Count every branch from the next `clear` on."""
+    def count_all(self, common: int = 0, /) -> object:
+        """Count every branch from the next `clear` on.
+
+        The `common` ones, which may only grow between calls, may be left out if that saves time.
+        """
 
     def screen(self, known: int) -> bool:
         """Notice only the branches that are not `known`, and return whether that is possible."""
@@ -128,7 +131,7 @@ class InlineCounters:
         """See `Counters`."""
         return branch_counts.take_news() << 8 * self._native_bytes
 
-    def count_all(self) -> None:
+    def count_all(self, _common: int = 0) -> None:
         """Do nothing, because `clear` is enough."""
 
     def screen(self, known: int) -> bool:

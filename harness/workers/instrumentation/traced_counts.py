@@ -75,7 +75,7 @@ class TracedCounters:
         _news.clear()
         return taken
 
-    def count_all(self) -> None:
+    def count_all(self, _common: int = 0) -> None:
         """Count every branch from now on."""
         if not self._is_complete:
             self._is_complete = True

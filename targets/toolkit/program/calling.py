@@ -371,12 +371,15 @@ class Program:
 
     def _exchange(self, request: Request, line: bytes, limit_s: float) -> Reply:
         connection = self._running()
-        with self._stopping_at_errors(request):
+        try:
             answer = self._answer_ahead(line) or connection.exchange(line, limit_s)
             self._latest_line = answer
             if NIL_MARK in answer:
                 answer = with_resolved_nils(answer, request, lambda: self._nulls_of(request))
             reply = wire.reply_in(answer)
+        except BaseException:  # entering that block for each call would cost a tenth of the call
+            with self._stopping_at_errors(request):
+                raise
         self._require_answer(request, reply)
         self._slowest_s = max(self._slowest_s, connection.used_s)
         if connection.used_s:  # a slow call may have left much garbage behind
@@ -475,6 +478,11 @@ def close_all() -> None:
     """End the programs of this process, which starts them again when it needs them."""
     for program in _programs.values():
         program.close()
+
+
+def has_restarted() -> bool:
+    """Return whether a run of a program has been stopped."""
+    return any(it.starts and not it.is_running(1) for it in _programs.values())
 
 
 def finish_all() -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Final
+from typing import Final, cast
 
 from fuzzfarm.targets.toolkit.program.wire import Argument
 
@@ -68,10 +68,10 @@ class Operation:
         """
         found: list[Argument] = []
         for kind, argument in zip(self.parameters.values(), arguments, strict=True):
-            if kind is Kind.TEXTS and isinstance(argument, list):
+            if type(argument) is TYPES.get(kind):
+                found.append(cast("Argument", argument))
+            elif kind is Kind.TEXTS and isinstance(argument, list):
                 found += map(str, argument)
-            elif isinstance(argument, str | bytes | int) and type(argument) is TYPES.get(kind):
-                found.append(argument)
             else:
                 raise TypeError(f"{self.name} takes no {type(argument).__name__}")
         return tuple(found)

@@ -6,7 +6,7 @@ import functools
 import inspect
 import itertools
 import weakref
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple
 
 from fuzzfarm.targets.toolkit.program import outcomes, together
@@ -203,7 +203,7 @@ def _function_for(operation: Operation) -> Callable[..., object]:
     signature = inspect.Signature([inspect.Parameter("_remote", kind), *parameters])
 
     def function(*arguments: Any, **keywords: object) -> object:
-        remote, *values = signature.bind(*arguments, **keywords).arguments.values()
+        remote, *values = _in_order(signature, arguments, keywords)
         return remote(*values)
 
     function.__name__ = function.__qualname__ = operation.name
@@ -215,16 +215,25 @@ def _function_for(operation: Operation) -> Callable[..., object]:
 def _passing_on(operation: Operation) -> Callable[..., object]:
     """Return a method with the parameters of an operation, which the samples read."""
     kind = inspect.Parameter.POSITIONAL_OR_KEYWORD
-    names = ("self", *operation.parameters)
-    signature = inspect.Signature([inspect.Parameter(name, kind) for name in names])
+    name, names = operation.method, ("self", *operation.parameters)
+    signature = inspect.Signature([inspect.Parameter(each, kind) for each in names])
 
     def method(*arguments: object, **keywords: object) -> object:
-        instance, *values = signature.bind(*arguments, **keywords).arguments.values()
-        return instance._call(operation.method, *values)
+        instance, *values = _in_order(signature, arguments, keywords)
+        return instance._call(name, *values)
 
-    method.__name__ = method.__qualname__ = operation.method
+    method.__name__ = method.__qualname__ = name
     vars(method)["__signature__"] = signature
     return method
+
+
+def _in_order(
+    signature: inspect.Signature, arguments: Sequence[Any], keywords: Mapping[str, object]
+) -> Iterable[Any]:
+    """Return the arguments by their positions. Raise TypeError if they do not fit."""
+    if keywords or len(arguments) != len(signature.parameters):
+        return signature.bind(*arguments, **keywords).arguments.values()
+    return arguments
 
 
 def milliseconds(seconds: float) -> int:

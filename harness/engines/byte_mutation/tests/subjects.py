@@ -34,7 +34,7 @@ class Labels:
         self.news.clear()
         return taken
 
-    def count_all(self):
+    def count_all(self, _common=0):
         self._known = None
 
     def screen(self, known):

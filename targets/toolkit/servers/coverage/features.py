@@ -6,8 +6,11 @@ Counters are compared in blocks, as large integers, so that no Python loop visit
 from __future__ import annotations
 
 import bisect
+import collections
 from collections.abc import Iterable
 from typing import Final
+
+from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import MAP_BYTES
 
 BLOCK: Final = 512
 _EMPTY: Final = bytes(BLOCK)
@@ -62,6 +65,31 @@ class KnownFeatures:
     def _set(self, feature: int, bits: int) -> None:
         block, position = divmod(feature, 8 * BLOCK)
         self._bits[block * BLOCK] = self._bits.get(block * BLOCK, 0) | bits << position
+
+
+class EdgeMask:
+    """A growing set of edges that executions may ignore."""
+
+    def __init__(self) -> None:
+        self._marks = collections.defaultdict[int, bytearray](bytearray)
+        self._values: dict[tuple[int, int], bytes] = {}
+
+    def add(self, edges: Iterable[int]) -> None:
+        """Add edges to the set."""
+        for edge in edges:
+            offset = edge % MAP_BYTES
+            marks = self._marks[edge - offset]
+            marks.extend(bytes(max(offset + 1 - len(marks), 0)))
+            marks[offset] = SATURATED
+            self._values.clear()
+
+    def values(self, first_edge: int, size: int) -> bytes:
+        """Return the start for some counters. It is the same object until the set grows."""
+        if (first_edge, size) not in self._values:
+            self._values[first_edge, size] = bytes(self._marks[first_edge][:size]).ljust(
+                size, b"\0"
+            )
+        return self._values[first_edge, size]
 
 
 def features_of(counters: bytes, first_edge: int) -> list[int]:

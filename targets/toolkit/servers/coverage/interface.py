@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
+from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask
 from fuzzfarm.targets.toolkit.servers.coverage.reader import ServerCoverage
 
 
@@ -22,15 +23,12 @@ class Coverage(Protocol):
     def attach(self, pid: int) -> None:
         """Connect to a server that has just become ready."""
 
-    def begin(self, *, is_screened: bool = False, compares: bool = True) -> None:
+    def begin(self, ignored: EdgeMask | None = None, *, compares: bool = True) -> None:
         """Clear the counters before an execution.
 
-        A screened one serves only for `reached`, which then leaves out the muted edges and is much
+        With `ignored`, they serve only for `reached`, which leaves those edges out and is much
         faster. Without `compares`, the server logs no operands.
         """
-
-    def mute(self, edges: Iterable[int]) -> None:
-        """Make screened executions ignore these edges."""
 
     def new_features(self) -> Sequence[int]:
         """Return the features since `begin` that are neither accepted nor known to be unstable.

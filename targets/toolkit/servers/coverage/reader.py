@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import collections
 import contextlib
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
 from fuzzfarm.targets.toolkit.servers.coverage.counters import InlineCounters, SharedCounters
 from fuzzfarm.targets.toolkit.servers.coverage.features import (
-    SATURATED,
+    EdgeMask,
     KnownFeatures,
     edges_beyond,
     edges_of,
@@ -35,11 +34,9 @@ class ServerCoverage:
         self._counters: list[SharedCounters | InlineCounters] = []
         self._starts: list[bytes] = []
         """The values with which each of the counters has begun the execution."""
-        self._muted = collections.defaultdict[int, bytearray](bytearray)
-        """The values for screened executions, by the first edge."""
-        self._is_screened = False
-        self._is_ready = False
-        """Whether the counters still have the values for a screened execution."""
+        self._nothing = EdgeMask()
+        self._has_no_news = False
+        """Whether `reached` has found no edge since then, so that they need no reset."""
         self._first_edges: dict[object, int] = {}
         self._files: set[programs.Instrumented] = set()
         self._words: dict[str, list[bytes] | None] = {}
@@ -62,34 +59,22 @@ class ServerCoverage:
         self._memory.view[shared_memory.IS_READY] = 1
         self._survey()
 
-    def begin(self, *, is_screened: bool = False, compares: bool = True) -> None:
+    def begin(self, ignored: EdgeMask | None = None, *, compares: bool = True) -> None:
         """Clear the counters before an execution."""
         self._executions += 1
         if self._executions == self._next_survey:
             self._survey()
-        if not (is_screened and self._is_ready):
-            self._starts = [self._start_of(it, is_screened) for it in self._counters]
-            for counters, start in zip(self._counters, self._starts, strict=True):
+        mask = ignored or self._nothing
+        for index, counters in enumerate(self._counters):
+            start = mask.values(counters.first_edge, counters.size)
+            if not (ignored and self._has_no_news and start is self._starts[index]):
+                self._starts[index] = start
                 counters.write(start)
-        self._is_screened = is_screened
-        self._is_ready = False  # the execution may fail before `reached` looks at it
+        self._has_no_news = False  # the execution may fail before `reached` looks at it
         if compares:
             self._memory.clear_comparisons()
         else:
             self._memory.stop_comparisons()
-
-    def mute(self, edges: Iterable[int]) -> None:
-        """Make screened executions ignore these edges."""
-        for edge in edges:
-            offset = edge % MAP_BYTES
-            muted = self._muted[edge - offset]
-            muted.extend(bytes(max(offset + 1 - len(muted), 0)))
-            muted[offset] = SATURATED
-            self._is_ready = False
-
-    def _start_of(self, counters: SharedCounters | InlineCounters, is_screened: bool) -> bytes:
-        muted = self._muted[counters.first_edge][: counters.size] if is_screened else b""
-        return bytes(muted).ljust(counters.size, b"\0")
 
     def new_features(self) -> Sequence[int]:
         """Return the features since `begin` that are neither accepted nor known to be unstable."""
@@ -111,7 +96,7 @@ class ServerCoverage:
         found: list[int] = []
         for counters, start in zip(self._counters, self._starts, strict=True):
             found += edges_beyond(counters.read(), start, counters.first_edge)
-        self._is_ready = self._is_screened and not found
+        self._has_no_news = not found
         return found
 
     @property
@@ -173,7 +158,6 @@ class ServerCoverage:
                     self._counters.append(InlineCounters(pid, addresses, first_edge))
                     self.kind = file.kind
         self._starts = [bytes(counters.size) for counters in self._counters]
-        self._is_ready = False
 
     def _afl_size(self, files: set[programs.Instrumented]) -> int:
         """Return the size of AFL++'s map, or 0 if the server does not use it.
