@@ -32,6 +32,19 @@ _RUST_FLAGS: Final = (
     # The optimizer would merge the tests of neighbouring bytes into one branch.
     "-Cllvm-args=-simplifycfg-branch-fold-threshold=0",
 )
+_INLINING: Final = (
+    "-Cno-prepopulate-passes",
+    "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)) globaldce",
+    "-Cllvm-args=-fast-isel -optimize-regalloc=0",
+)
+"""The only optimization of a debug build, whose tiny functions take twice as long with counters.
+
+LLVM's usual passes would turn a recursion into a loop, drop frames from stacks and remove
+allocations. Its usual code generator would double the time of the build.
+"""
+_DEV: Final = "CARGO_PROFILE_DEV_"
+_INLINING_PROFILE: Final = {f"{_DEV}OPT_LEVEL": "1", f"{_DEV}LTO": "off", f"{_DEV}DEBUG": "1"}
+_PROFILE_OPTIONS: Final = ("--release", "-r", "--profile", "install")
 _CARGO_BUILDS: Final = frozenset(("build", "b", "rustc", "install"))
 _COMPARING: Final = ("memcmp", "bcmp", "strcmp", "strncmp", "strcasecmp", "strncasecmp")
 _C_SOURCES: Final = (".c", ".cc", ".cpp", ".cxx", ".c++", ".C")
@@ -72,9 +85,14 @@ def _prepare_cargo(arguments: Sequence[str], folder: pathlib.Path) -> None:
     from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
 
     host = cargo_toolchain.examined(lambda *words: subprocess.check_output(words, text=True)).host
+    flags = cargo_toolchain.user_flags(pathlib.Path.cwd(), host)
+    has_profile = any(word.partition("=")[0] in _PROFILE_OPTIONS for word in arguments)
+    has_level = f"{_DEV}OPT_LEVEL" in os.environ or any("opt-level" in flag for flag in flags)
+    if not (has_profile or has_level or cargo_toolchain.has_dev_opt_level(pathlib.Path.cwd())):
+        os.environ |= _INLINING_PROFILE
+        flags += _INLINING
     # A path among the flags would make Cargo compile everything again for each state directory.
-    flags = [*cargo_toolchain.user_flags(pathlib.Path.cwd(), host), *_RUST_FLAGS]
-    flags.append(f"-Clink-arg=-l:{_compiled_runtime('cc', folder).name}")
+    flags += (*_RUST_FLAGS, f"-Clink-arg=-l:{_compiled_runtime('cc', folder).name}")
     os.environ[cargo_toolchain.ENCODED] = cargo_toolchain.SEPARATOR.join(flags)
     libraries = (os.environ.get("LIBRARY_PATH"), str(folder))
     os.environ["LIBRARY_PATH"] = os.pathsep.join(filter(None, libraries))

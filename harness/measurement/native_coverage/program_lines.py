@@ -5,9 +5,11 @@ It needs no further build: the lines follow from the counters that guide the sea
 
 from __future__ import annotations
 
+import functools
 import itertools
 import pathlib
 import re
+from bisect import bisect_left
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 
@@ -38,6 +40,7 @@ def cover(task: CoverageTask) -> Hits:
     program = task.selected.program
     generated = program.glue_files[1:] if program else ()
 
+    @functools.cache
     def is_own(name: str) -> bool:
         path = pathlib.Path(name).resolve()
         if not path.is_relative_to(top) or str(path) in generated or not path.is_file():
@@ -72,8 +75,10 @@ def _of_binary(
     written = (it for it in content.symbols if not covering.GENERATED.match(it.name))
     sizes = {it.address: it.size for it in written if it.address in text}
     # Most of a program is the code of libraries, whose lines would take minutes.
-    starts = {at for at, _, file, _ in covering.frames(module, [*sizes]) if is_own(file)}
-    functions = [range(start, start + sizes[start]) for start in sorted(starts)]
+    frames = covering.frames(module, content.blocks or [*sizes])
+    own = sorted({at for at, _, file, _ in frames if is_own(file)})
+    spans = (range(start, start + size) for start, size in sorted(sizes.items()))
+    functions = [it for it in spans if bisect_left(own, it.start) < bisect_left(own, it.stop)]
     table = covering.counters_in_table(module, reached) if content.blocks else {}
 
     def counters(code: Sequence[Instruction]) -> Mapping[int, bool]:

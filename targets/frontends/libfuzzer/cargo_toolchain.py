@@ -100,6 +100,12 @@ def wants_full_debug_info(folder: pathlib.Path, flags: Sequence[str]) -> bool:
     return "-g" in flags or any(str(level).lower() in ("2", "true", "full") for level in levels)
 
 
+def has_dev_opt_level(folder: pathlib.Path) -> bool:
+    """Return whether the user's files choose the optimization of `cargo build` in a folder."""
+    documents = (*_configs(folder).values(), _workspace_manifest(folder))
+    return any("opt-level" in table_in(it, "profile", "dev") for it in documents)
+
+
 def _workspace_manifest(folder: pathlib.Path) -> dict[str, Any]:
     """Return the manifest whose profiles apply to the package in a folder."""
     for parent in (folder, *folder.parents):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import os
 import pathlib
 import select
@@ -38,6 +40,8 @@ FILLING_BYTES_PER_S: Final = 32 << 20
 FILLING_PATIENCE: Final = 2
 """A call whose memory grows at that rate is no hang, and gets this many times the time."""
 _CHUNK_BYTES: Final = 1 << 16
+_PIPE_BYTES: Final = 1 << 20
+"""The capacity of each pipe. A packet of 16 MiB would need a thousand turns with the default."""
 _OPTIONS: Final = {
     # Freed memory in quarantine would count towards the limit.
     "ASAN_OPTIONS": "quarantine_size_mb=32:max_allocation_size_mb={memory_mib}",
@@ -170,7 +174,7 @@ class Connection:
                 if not unsent:
                     self._events.unregister(self._requests)
             if self._replies in ready:
-                chunks.append(os.read(self._replies, _CHUNK_BYTES))
+                chunks.append(os.read(self._replies, _PIPE_BYTES))
                 size += len(chunks[-1])
                 if not chunks[-1]:
                     raise self._death()
@@ -193,6 +197,9 @@ class Connection:
         # With both ends open here, neither opening nor writing depends on the program.
         self._requests = os.open(self._folder / "requests", os.O_RDWR | os.O_NONBLOCK)
         self._replies = os.open(self._folder / "replies", os.O_RDONLY | os.O_NONBLOCK)
+        for pipe in (self._requests, self._replies):
+            with contextlib.suppress(OSError):  # the system limits the pipes of each user
+                fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
         self._events = select.poll()
         self._events.register(self._replies, select.POLLIN)
 

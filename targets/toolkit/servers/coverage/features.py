@@ -85,11 +85,10 @@ class EdgeMask:
 
     def values(self, first_edge: int, size: int) -> bytes:
         """Return the start for some counters. It is the same object until the set grows."""
-        if (first_edge, size) not in self._values:
-            self._values[first_edge, size] = bytes(self._marks[first_edge][:size]).ljust(
-                size, b"\0"
-            )
-        return self._values[first_edge, size]
+        key = first_edge, size
+        if key not in self._values:
+            self._values[key] = bytes(self._marks[first_edge][:size]).ljust(size, b"\0")
+        return self._values[key]
 
 
 def features_of(counters: bytes, first_edge: int) -> list[int]:
