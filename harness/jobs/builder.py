@@ -22,7 +22,6 @@ from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import builds, cargo_messages
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
-from fuzzfarm.targets.toolkit.program import layout
 from fuzzfarm.targets.toolkit.references import load
 
 
@@ -51,11 +50,8 @@ def own_build(selected: Selected) -> OwnBuild | None:
     coverage = None
     if program := selected.program:
         command, folder, file = program.build, program.project, program.file
-        is_compiled = layout.language_of(pathlib.Path(program.glue)) in layout.COMPILED
-        if program.coverage:
-            coverage = Scope.ALL
-        elif program.coverage is None and is_compiled:
-            coverage = Scope.PROGRAMS
+        if program.has_coverage:
+            coverage = Scope.ALL if program.coverage else Scope.PROGRAMS
     elif selected.command:
         command, folder = selected.entry.get("build", "").strip(), selected.entry["project"]
         file = selected.command[0].removeprefix("{project}/")

@@ -10,7 +10,6 @@ from fuzzfarm.harness.tests import programs
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.harness.tests.programs import replace
 from fuzzfarm.harness.tests.test_own_subjects import BLOCK
-from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
 
 pytestmark = pytest.mark.integration
 
@@ -254,20 +253,9 @@ def test_save_adds_the_contract_to_the_entry_and_a_lost_feature_is_a_crash(tmp_p
 
 
 @pytest.mark.nightly
-def test_an_instrumented_program_guides_the_search(tmp_path):
-    farm = programs.project_of(tmp_path, programs.SQL_IN_C)
-    hidden = 'if (!strncmp(sql, "zebrafinches", 12)) abort();'
-    replace(farm.project / "keel.c", "// further calls", hidden)
-    build = f"{COMMANDS['GCC']} && $CC $CFLAGS -I. -o keel fuzz/fuzz_sql.c $LDFLAGS"
-    entry = f"command = ['./keel']\nglue = 'fuzz/fuzz_sql.c'\nbuild = '''{build}'''"
-    (farm.project / "pyproject.toml").write_text(f"[tool.fuzzfarm.subjects.sql]\n{entry}\n")
-    (report,) = found(farm, "sql:total")
-    assert 'FUZZ_DATA("zebrafinches' in report
-
-
-@pytest.mark.nightly
 def test_the_seeds_of_a_program_without_coverage_are_mutated(tmp_path):
     farm = programs.project_of(tmp_path, programs.SQL_IN_C)
+    replace(farm.project / "pyproject.toml", "glue =", "coverage = false\nglue =")
     seed = "SELECT zebrafinches FROM aviaries"
     hidden = f'if (strstr(sql, "zebrafinches") && strcmp(sql, "{seed}")) abort();'
     replace(farm.project / "keel.c", "// further calls", hidden)

@@ -1,7 +1,7 @@
 """Lets the coverage of the user's server guide an engine, or reports that the search is unguided.
 
-The atheris and choices engines treat the server's edges as branches. They ignore hit counts, which
-vary with the server's state, so an unstable edge adds at most one input to the corpus.
+The atheris and choices engines treat the server's edges as branches. They ignore a server's hit
+counts, which vary with its state, so an unstable edge adds at most one input to the corpus.
 """
 
 from __future__ import annotations
@@ -28,7 +28,10 @@ if TYPE_CHECKING:
 BY_ADDRESS: Final = (
     "a server at an address offers no coverage: give it `command`, `build` and `coverage = true`"
 )
-NOT_INSTRUMENTED: Final = "its program is not instrumented: give it `build` and `coverage = true`"
+NOT_INSTRUMENTED: Final = (
+    "its program is not instrumented: give it `coverage = true`, and a `build` that finds its "
+    "compiler on PATH"
+)
 SLOW_S: Final = 0.1
 SLOW_FACTOR: Final = 10
 """An execution is slow if it takes `SLOW_S` and this many times the median of the recent ones."""
@@ -38,10 +41,10 @@ _RECENT: Final = 64
 class Guide:
     """The coverage of the job's server, one execution at a time."""
 
-    def __init__(self, name: str, secrets: tuple[str, ...], *, learns_words: bool = True) -> None:
+    def __init__(self, name: str, secrets: tuple[str, ...], *, is_program: bool) -> None:
         self._name = name
         self._secrets = secrets
-        self._learns_words = learns_words
+        self._is_program = is_program
         self._coverage: Coverage | None = None
         self._began_s = 0.0
         self._executions = 0
@@ -67,8 +70,8 @@ class Guide:
         """Discard the coverage of the previous execution."""
         if self._coverage is not None:
             self._executions += 1
-            # A Python server imports modules at any time.
-            if self._learns_words and self._executions.bit_count() == 1:
+            # A Python server imports modules at any time. A program's words are in the grammar.
+            if not self._is_program and self._executions.bit_count() == 1:
                 self._learn(self._coverage.words())
             self._coverage.begin(self.ignored, compares=self.compares)
             self._began_s = time.monotonic()
@@ -101,6 +104,12 @@ class Guide:
         self._recent_s.append(took_s)
         return None if is_slow else self._coverage.reached()
 
+    def hits_of(self, edges: Sequence[int]) -> Sequence[int]:
+        """Return the counts of the edges from `end`. Those of a server are all 1."""
+        if self._coverage is None or not self._is_program:
+            return [1] * len(edges)
+        return self._coverage.hits_of(edges)
+
     def replacements(self, data: bytes) -> list[tuple[bytes, bytes]]:
         """Return the parts of `data` that the server compared since `begin`, each with the value
         that it was compared with. Longer parts come first, as they are rarely a coincidence.
@@ -123,8 +132,7 @@ def start(spec: Spec, loaded: Loaded) -> Guide | None:
         return None
     from fuzzfarm.targets.toolkit.servers.coverage import starts
 
-    # The grammar has the words for a program, and finding its strings takes a second.
-    guide = Guide(name, spec.secrets, learns_words=not _program_of(loaded))
+    guide = Guide(name, spec.secrets, is_program=_program_of(loaded) is not None)
     starts.listen(name, guide.started)
     return guide
 

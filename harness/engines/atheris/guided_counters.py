@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence, Sized
+from collections.abc import Callable, Sequence, Sized
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
@@ -11,6 +11,8 @@ from fuzzfarm.harness.workers.instrumentation.coverage import LEAST_COUNTED, Cou
 from fuzzfarm.harness.workers.server_guidance import Guide
 from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask, edges_of
 
+FEW_EDGES: Final = 500
+"""The number of reached edges up to which listing even the common ones costs less than a call."""
 _FIRST_NUMBER: Final = -1 << 62
 """The number by which `feature_keys` knows the first edge. Other counters have higher ones."""
 
@@ -77,12 +79,14 @@ class GuidedCounters:
         """See `Counters`."""
         keys = [*self._new, *(~index for index in _indexes_in(self._own.take_news()))]
         self._new.clear()
-        return int.from_bytes(self._marked(keys), "little") if keys else 0
+        return int.from_bytes(self._with_hits(keys, [1] * len(keys)), "little") if keys else 0
 
     def count_all(self, common: int = 0) -> None:
         """See `Counters`."""
-        self._common.update(common)
-        self._guide.ignored = self._common.edges if common else None
+        self._guide.ignored = None
+        if common and len(self._keys) > FEW_EDGES:
+            self._common.update(common)
+            self._guide.ignored = self._common.edges
         self._own.count_all()
 
     def screen(self, known: int) -> bool:
@@ -94,7 +98,7 @@ class GuidedCounters:
         return can_screen
 
     def counted_share(self, execution_s: float) -> float:
-        """See `Counters`. Counting adds little, because the edges have no hit counts."""
+        """See `Counters`. Listing the edges may take as long as the execution."""
         return LEAST_COUNTED if self._guide.is_active else self._own.counted_share(execution_s)
 
     def clear(self) -> None:
@@ -106,10 +110,9 @@ class GuidedCounters:
         """See `Counters`."""
         own = self._own.copy()
         taken = edges_of(own, 0)
-        counters = self._marked([*self._latest, *(~index for index in taken)])
-        for index in taken:
-            counters[self._indexes[~index]] = own[index]
-        return bytes(counters)
+        keys = [*self._latest, *(~index for index in taken)]
+        hits = [*self._guide.hits_of(self._latest), *(own[index] for index in taken)]
+        return bytes(self._with_hits(keys, hits))
 
     def number_at(self, index: int) -> int:
         """See `Counters`."""
@@ -123,17 +126,17 @@ class GuidedCounters:
         """See `Counters`."""
         return bool(self._keys) or self._own.has_any()
 
-    def _marked(self, keys: Iterable[int]) -> bytearray:
-        """Return all counters, with 1 for these keys. An unknown key gets a counter."""
+    def _with_hits(self, keys: Sequence[int], hits: Sequence[int]) -> bytearray:
+        """Return all counters, of which only these are not 0. An unknown key gets a counter."""
         indexes = self._indexes
         counters = bytearray(len(indexes))
-        for key in keys:
+        for key, count in zip(keys, hits, strict=True):
             try:
-                counters[indexes[key]] = 1
+                counters[indexes[key]] = count
             except KeyError:
                 indexes[key] = len(self._keys)
                 self._keys.append(key)
-                counters.append(1)
+                counters.append(count)
         return counters
 
 

@@ -192,10 +192,12 @@ def lines_in(
     module: CoveredBinary,
     spans: Sequence[range],
     counters_of: Callable[[Sequence[Instruction]], Mapping[int, bool]],
+    written: Callable[[Sequence[Instruction]], Iterable[Instruction]] = iter,
 ) -> list[FileHits]:
     """Return the coverage of the functions at some addresses. Raise like `lines_of`.
 
     `counters_of` returns whether each counted block of a function was hit, by its address.
+    `written` returns those of its instructions whose lines can be trusted.
     """
     lines = collections.defaultdict[str, dict[int, tuple[bool, int]]](dict)
     functions = collections.defaultdict[str, dict[str, FunctionHits]](dict)
@@ -205,7 +207,8 @@ def lines_in(
             if not (counters := counters_of(code)):
                 continue
             ran |= executed_instructions(code, counters)
-            is_pinned |= {it.address: it.is_pinned or it.address in counters for it in code}
+            for it in written(code):
+                is_pinned[it.address] = it.is_pinned or it.address in counters
         for address, name, file, line in frames(module, [*is_pinned]):
             count = int(address in ran)
             # The optimizer moves other instructions out of branches, so the pinned ones decide.
@@ -273,6 +276,11 @@ class Instruction(NamedTuple):
     def is_call(self) -> bool:
         """Whether it calls a function."""
         return self.mnemonic.startswith(("call", "bl"))
+
+    @property
+    def always_jumps(self) -> bool:
+        """Whether it is a jump without a condition."""
+        return self.mnemonic in _UNCONDITIONAL
 
     @property
     def is_pinned(self) -> bool:

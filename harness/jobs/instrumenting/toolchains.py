@@ -46,6 +46,8 @@ _DEV: Final = "CARGO_PROFILE_DEV_"
 _INLINING_PROFILE: Final = {f"{_DEV}OPT_LEVEL": "1", f"{_DEV}LTO": "off", f"{_DEV}DEBUG": "1"}
 _PROFILE_OPTIONS: Final = ("--release", "-r", "--profile", "install")
 _CARGO_BUILDS: Final = frozenset(("build", "b", "rustc", "install"))
+_GO_PARSERS: Final = ("regexp", "encoding/json", "encoding/xml", "net/url", "path/filepath")
+"""The standard packages that get coverage. The others would only slow the build and the glue."""
 _COMPARING: Final = ("memcmp", "bcmp", "strcmp", "strncmp", "strcasecmp", "strncasecmp")
 _C_SOURCES: Final = (".c", ".cc", ".cpp", ".cxx", ".c++", ".C")
 _C_OBJECTS: Final = (".o", ".a", ".obj", ".lo")
@@ -107,8 +109,8 @@ def _for_go(go: str, arguments: tuple[str, ...], folder: pathlib.Path) -> tuple[
     if words and words[0].partition("=")[0] == "-C":
         count = 1 if "=" in words[0] else 2
         first, words = words[:count], words[count:]
-    # The standard library stays as Go's cache has it, and its edges would say little.
     flags = ["-gcflags=all=-d=libfuzzer", "-gcflags=std="]
+    flags += (f"-gcflags={package}=-d=libfuzzer" for package in _GO_PARSERS)
     if not is_test:  # a test binary has hooks of its own, which ignore the operands
         flags.append(f"-overlay={_go_overlay([go, 'list', *first], words, folder)}")
         if words and words[-1].endswith(".go"):

@@ -10,8 +10,8 @@ import itertools
 import pathlib
 import re
 from bisect import bisect_left
-from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Final
+from collections.abc import Callable, Collection, Sequence
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, Hits, merged
 from fuzzfarm.harness.engines.interface import CoverageTask
@@ -30,6 +30,8 @@ from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import CALL_BYTES
 _REFERENCE: Final = re.compile(r"# (?:0x)?([0-9a-f]+) <")
 """The comment in which objdump resolves an address that is relative to the instruction."""
 _GCC_CALL: Final = re.compile(r"<__sanitizer_cov_trace_pc(?:@plt)?>")
+_GO_BYTES: Final = 64
+"""The most code with which Go raises a counter, unless it has moved a part of that elsewhere."""
 _INSTALLED: Final = frozenset(("node_modules", "vendor"))
 
 
@@ -79,30 +81,57 @@ def _of_binary(
     own = sorted({at for at, _, file, _ in frames if is_own(file)})
     spans = (range(start, start + size) for start, size in sorted(sizes.items()))
     functions = [it for it in spans if bisect_left(own, it.start) < bisect_left(own, it.stop)]
-    table = covering.counters_in_table(module, reached) if content.blocks else {}
+    if content.blocks:
+        table = covering.counters_in_table(module, reached)
+        files = covering.lines_in(module, functions, lambda _: table)
+    elif section := content.addresses(GO_COUNTERS):
+        go = _GoCounters(section, reached)
+        files = covering.lines_in(module, functions, go.counters, go.written)
+    else:
+        base = text.start - content.file_offset(".text")
+        files = covering.lines_in(module, functions, lambda code: _gcc_calls(code, base, reached))
+    return [file for file in files if is_own(file.path)]
 
-    def counters(code: Sequence[Instruction]) -> Mapping[int, bool]:
-        if table:
-            return table
-        found = _counters_in_code(content, code, reached)
-        # The prologue comes before the first counter, and runs with it.
-        return found and {code[0].address: next(iter(found.values())), **found}
 
-    return [it for it in covering.lines_in(module, functions, counters) if is_own(it.path)]
+def _gcc_calls(code: Sequence[Instruction], base: int, reached: Collection[int]) -> dict[int, bool]:
+    """Return whether each call of the runtime has run. GCC keeps no table of its blocks."""
+    found = {
+        call.address: (following.address - base) // CALL_BYTES in reached
+        for call, following in itertools.pairwise(code)
+        if call.is_call and _GCC_CALL.search(call.operands)
+    }
+    return _with_prologue(found, code)
 
 
-def _counters_in_code(
-    content: elf.Elf, code: Sequence[Instruction], reached: Collection[int]
-) -> dict[int, bool]:
-    """Return whether each counting instruction has run. Go and GCC keep no table of those."""
-    go_counters = content.addresses(GO_COUNTERS)
-    base = content.addresses(".text").start - content.file_offset(".text")
-    found = {}
-    for instruction, following in itertools.pairwise(code):
-        if instruction.is_call and _GCC_CALL.search(instruction.operands):
-            found[instruction.address] = (following.address - base) // CALL_BYTES in reached
-        elif reference := _REFERENCE.search(instruction.operands):
-            address = int(reference[1], 16)
-            if address in go_counters:
-                found[instruction.address] = address - go_counters.start in reached
-    return found
+class _GoCounters(NamedTuple):
+    """The counters of a Go program, which only the instructions that refer to them locate."""
+
+    section: range
+    reached: Collection[int]
+
+    def counters(self, code: Sequence[Instruction]) -> dict[int, bool]:
+        spans = self._spans(code)
+        return _with_prologue({spans[index].start: index in self.reached for index in spans}, code)
+
+    def written(self, code: Sequence[Instruction]) -> list[Instruction]:
+        """Leave out the counting. That of a missing `else` has the last line of its `if`."""
+        counting = {address for span in self._spans(code).values() for address in span}
+        return [it for it in code if it.address not in counting and not it.always_jumps]
+
+    def _spans(self, code: Sequence[Instruction]) -> dict[int, range]:
+        """Return the addresses of the instructions that raise each counter, by its index."""
+        spans: dict[int, range] = {}
+        for instruction in code:
+            reference = _REFERENCE.search(instruction.operands)
+            if reference and (address := int(reference[1], 16)) in self.section:
+                index = address - self.section.start
+                is_near = index in spans and instruction.address < spans[index].start + _GO_BYTES
+                if is_near or index not in spans:
+                    first = spans[index].start if is_near else instruction.address
+                    spans[index] = range(first, instruction.address + 1)
+        return spans
+
+
+def _with_prologue(counters: dict[int, bool], code: Sequence[Instruction]) -> dict[int, bool]:
+    """Add the start of a function, which comes before its first counter and runs with it."""
+    return counters and {code[0].address: counters[min(counters)], **counters}

@@ -103,7 +103,7 @@ class Connection:
         loaded_files.note_executables(self._tree)
         if self._coverage is not None:
             self._coverage.attach(self.pid)
-            if self._coverage.kind:
+            if self._coverage.kind or self._settings.has_coverage:
                 starts.announce(self._settings.subject, self._coverage)
 
     def stop(self) -> None:

@@ -58,6 +58,13 @@ class ProgramSettings:
         return path.removeprefix("{project}/")
 
     @property
+    def has_coverage(self) -> bool:
+        """Whether the build is meant to add coverage."""
+        if self.coverage is not None:
+            return self.coverage
+        return layout.language_of(pathlib.PurePath(self.glue)) in layout.COMPILED
+
+    @property
     def glue_files(self) -> tuple[str, ...]:
         """The real paths of the user's file of the glue, and then those of the generated ones."""
         if not self.glue:

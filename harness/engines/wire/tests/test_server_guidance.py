@@ -100,7 +100,7 @@ def test_the_summary_states_once_that_the_search_is_unguided(project):
     done = project.command("run", "mine@none", "--executions", "30")
     assert done.returncode == 0
     assert done.stdout.count("the search was unguided for server none") == 1
-    assert "fuzz doctor" in done.stdout
+    assert "coverage = true" in done.stdout
 
 
 def test_the_doctor_reports_which_servers_are_instrumented(project, programs, monkeypatch):
@@ -111,10 +111,4 @@ def test_the_doctor_reports_which_servers_are_instrumented(project, programs, mo
     assert clang.detail == f"{programs['clang']} is instrumented (SanitizerCoverage)"
     assert "is not instrumented" in none.detail
     assert (none.state, lost.state) == ("ok", "missing")
-    assert [it.what.split()[-1] for it in doctor.of_flags()] == [
-        "clang",
-        "GCC",
-        "AFL++",
-        "Rust",
-        "Go",
-    ]
+    assert "coverage = true" in none.remedy

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from fuzzfarm.targets.toolkit.servers.coverage.features import EdgeMask
@@ -44,6 +44,9 @@ class Coverage(Protocol):
 
     def reached(self) -> Sequence[int]:
         """Return the edges since `begin`, without their hit counts."""
+
+    def hits_of(self, edges: Iterable[int]) -> list[int]:
+        """Return the counts of some edges that `reached` has just returned."""
 
     @property
     def edges(self) -> int:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
@@ -34,6 +34,7 @@ class ServerCoverage:
         self._counters: list[SharedCounters | InlineCounters] = []
         self._starts: list[bytes] = []
         """The values with which each of the counters has begun the execution."""
+        self._latest: dict[int, bytes] = {}
         self._nothing = EdgeMask()
         self._has_no_news = False
         """Whether `reached` has found no edge since then, so that they need no reset."""
@@ -95,9 +96,16 @@ class ServerCoverage:
         """Return the edges since `begin`. An edge repeats if several processes have counted it."""
         found: list[int] = []
         for counters, start in zip(self._counters, self._starts, strict=True):
-            found += edges_beyond(counters.read(), start, counters.first_edge)
+            values = counters.read()
+            if edges := edges_beyond(values, start, counters.first_edge):
+                found += edges
+                self._latest[counters.first_edge] = values
         self._has_no_news = not found
         return found
+
+    def hits_of(self, edges: Iterable[int]) -> list[int]:
+        """Return the counts of some edges that `reached` has just returned."""
+        return [self._latest[edge - edge % MAP_BYTES][edge % MAP_BYTES] or 1 for edge in edges]
 
     @property
     def edges(self) -> int:

@@ -42,6 +42,8 @@ _COUNT: Final = struct.Struct("Q")
 _MODULES: Final = struct.Struct("511Q")
 _SIZE: Final = WORDS + MAX_WORD_BYTES
 _EMPTY_LOG: Final = bytes(ENTRIES - ENTRY_COUNT)
+_STOPPED: Final = 1 << 40
+"""The number of entries that marks a log which is not in use."""
 _IPC_PRIVATE, _IPC_RMID = 0, 0
 
 
@@ -90,11 +92,12 @@ class SharedMemory:
 
     def stop_comparisons(self) -> None:
         """Mark the log of comparisons as full, so that the server spends no time on it."""
-        _COUNT.pack_into(self.view, ENTRY_COUNT, MAX_ENTRIES)
+        _COUNT.pack_into(self.view, ENTRY_COUNT, _STOPPED)
 
     def comparisons(self) -> list[tuple[bytes, bytes]]:
         """Return the operands in the log."""
-        count = min(_COUNT.unpack_from(self.view, ENTRY_COUNT)[0], MAX_ENTRIES)
+        count: int = _COUNT.unpack_from(self.view, ENTRY_COUNT)[0]
+        count = 0 if count >= _STOPPED else min(count, MAX_ENTRIES)
         return list(ENTRY.iter_unpack(self.view[ENTRIES : ENTRIES + count * ENTRY.size]))
 
 

@@ -1,33 +1,38 @@
-"""Builds small servers with the commands that `fuzz doctor` prints, and talks to them."""
+"""Builds small servers as `coverage = true` does, and talks to them."""
 
 from __future__ import annotations
 
 import pathlib
 import socket
-import subprocess
 
+from fuzzfarm.harness.jobs.instrumenting import shims
+from fuzzfarm.harness.jobs.instrumenting.toolchains import Scope
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
-from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
+from fuzzfarm.targets.toolkit.binaries import builds
 
 HERE = pathlib.Path(__file__).parent
 PASSWORD = b"let me in please"
 _SOURCES = f"{HERE}/door.c {HERE}/replies.c"
-_MAKE = f"$CC $CFLAGS {_SOURCES} $LDFLAGS -o door"
-_NO_ASAN = COMMANDS["clang"].replace("-fsanitize=address", "")
 _BUILDS = {
     "none": ("clang", f"clang {_SOURCES} -o door"),
-    "clang": ("clang", f"{_NO_ASAN} && {_MAKE}"),
-    "asan": ("clang", f"{COMMANDS['clang']} && {_MAKE}"),
+    "clang": ("clang", f"clang -g -O1 {_SOURCES} -o door"),
+    "asan": ("clang", f"clang -g -O1 -fsanitize=address {_SOURCES} -o door"),
     "library": (
         "clang",
-        f"{_NO_ASAN} && $CC $CFLAGS -fPIC -shared {HERE}/replies.c $LDFLAGS -o libreplies.so && "
-        f"$CC $CFLAGS {HERE}/door.c $LDFLAGS -L. -lreplies -Wl,-rpath,$PWD -o door",
+        f"clang -O1 -fPIC -shared {HERE}/replies.c -o libreplies.so && "
+        f"clang -O1 {HERE}/door.c -L. -lreplies -Wl,-rpath,$PWD -o door",
     ),
     "inline": ("clang", f"clang -fsanitize=fuzzer-no-link {_SOURCES} -o door"),
-    "gcc": ("gcc", f"{COMMANDS['GCC']} && {_MAKE}"),
-    "afl": ("afl-clang-fast", f"{COMMANDS['AFL++']} && {_MAKE}"),
-    "rust": ("cargo", f"{COMMANDS['Rust']} && cargo build --offline && cp target/debug/door ."),
-    "go": ("go", f"export CGO_ENABLED=0 && {COMMANDS['Go']}"),
+    "gcc": (
+        "gcc",
+        f"gcc -O1 -fsanitize=address -c {_SOURCES} && gcc -fsanitize=address *.o -o door",
+    ),
+    "afl": (
+        "afl-clang-fast",
+        f"AFL_USE_ASAN=1 AFL_LLVM_LAF_ALL=1 afl-clang-fast {_SOURCES} -o door",
+    ),
+    "rust": ("cargo", "cargo build --offline && cp target/debug/door ."),
+    "go": ("go", "CGO_ENABLED=0 go build"),
 }
 _FILES = {
     "rust": {
@@ -72,7 +77,9 @@ def build(name: str, folder: pathlib.Path) -> str:
         folder.mkdir(exist_ok=True)
         for file, text in _FILES.get(name, {}).items():
             (folder / file).write_text(text, encoding="utf-8")
-        subprocess.run(["sh", "-c", command], cwd=folder, check=True, timeout=600)
+        plain = builds.in_shell(command, folder, {})
+        is_plain = name in ("none", "afl")
+        builds.run(plain if is_plain else shims.instrumented(plain, Scope.ALL, folder), folder)
     return str(folder / "door")
 
 

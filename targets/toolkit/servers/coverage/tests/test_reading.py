@@ -10,7 +10,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.toolkit.servers.coverage.features import BLOCK, KnownFeatures
+from fuzzfarm.targets.toolkit.servers.coverage.features import BLOCK, EdgeMask, KnownFeatures
 from fuzzfarm.targets.toolkit.servers.coverage.tests.servers import PASSWORD, ask
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -82,6 +82,26 @@ def test_edges_keep_their_numbers_after_a_restart_through_a_script(built, name):
         server.coverage.begin()
         ask(address, PASSWORD)
         assert only_welcome & set(server.coverage.features())
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("name", ["gcc", "inline"])
+def test_an_execution_leaves_out_the_ignored_edges(built, name):
+    with running(built(name), "{port}") as server:
+        coverage, ignored = server.coverage, EdgeMask()
+
+        def reached(request):
+            coverage.begin(ignored, compares=False)
+            ask(server.address, request)
+            return set(coverage.reached())
+
+        for _ in range(5):  # the edges between two connections may come late
+            ignored.add(reached(WRONG))
+        assert not reached(WRONG)
+        welcome = reached(PASSWORD)
+        assert welcome
+        assert reached(PASSWORD) & welcome, "an edge is new until it is ignored"
+        assert not coverage.comparisons()
 
 
 @pytest.mark.integration
