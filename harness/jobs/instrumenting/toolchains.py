@@ -34,7 +34,7 @@ _RUST_FLAGS: Final = (
 )
 _INLINING: Final = (
     "-Cno-prepopulate-passes",
-    "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)) globaldce",
+    "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg<no-speculate-blocks>)) globaldce",
     "-Cllvm-args=-fast-isel -optimize-regalloc=0",
 )
 """The only optimization of a debug build, whose tiny functions take twice as long with counters.

@@ -148,20 +148,22 @@ class Connection:
     def _line(self, request: bytes, limit_s: float) -> bytes:
         self.used_s = 0.0
         unsent = self._send(memoryview(request))
-        data = b""
+        chunks = [b""]
         if not unsent and self._events.poll(LOOK_MS):
-            data = os.read(self._replies, _CHUNK_BYTES)
+            chunks = [os.read(self._replies, _CHUNK_BYTES)]
         # Nearly all calls have their reply by now, and are spared the cost of watching them.
-        if b"\n" not in data:
+        if b"\n" not in chunks[0]:
             extra_s = SECONDS_PER_MIB * len(request) / (1 << 20)
-            data = self._awaited(data, unsent, limit_s, extra_s)
-        line, _, rest = data.partition(b"\n")
+            chunks = self._awaited(chunks[0], unsent, limit_s, extra_s)
+        chunks[-1], _, rest = chunks[-1].partition(b"\n")
         if rest:
             raise wire.MalformedError("has more lines than one for each request")
-        return line
+        return b"".join(chunks)
 
-    def _awaited(self, first: bytes, unsent: memoryview, limit_s: float, extra_s: float) -> bytes:
-        """Send the rest of a request, and return the data up to the chunk with a line break."""
+    def _awaited(
+        self, first: bytes, unsent: memoryview, limit_s: float, extra_s: float
+    ) -> list[bytes]:
+        """Send the rest of a request, and return the chunks up to the one with a line break."""
         watch = _Watch(self._tree)
         chunks = [first]
         size = len(first)
@@ -186,7 +188,7 @@ class Connection:
                 self._look(watch, limit_s, extra_s)
         if unsent:
             raise wire.MalformedError("has come before the end of the request")
-        return b"".join(chunks)
+        return chunks
 
     def _open_pipes(self) -> None:
         # Every language can open a path, whereas a wrapper such as npm closes inherited pipes.

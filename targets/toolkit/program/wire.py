@@ -143,17 +143,19 @@ class Request(NamedTuple):
         >>> Request("store.set", 5, ("a", b"\\xff"), number=0).line()
         b'store.set 5 0 s61 xff\\n'
         """
-        words = [b"%b %d" % (self.operation.encode(), self.time_ms)]
+        # An argument may have many megabytes, so it is copied only once.
+        parts = [b"%b %d" % (self.operation.encode(), self.time_ms)]
         if self.number is not None:
-            words.append(b"%d" % self.number)
+            parts.append(b" %d" % self.number)
         for argument in self.arguments:
             if isinstance(argument, str):
-                words.append(b"s" + binascii.hexlify(argument.encode()))
+                parts += b" s", binascii.hexlify(argument.encode())
             elif isinstance(argument, bytes):
-                words.append(b"x" + binascii.hexlify(argument))
+                parts += b" x", binascii.hexlify(argument)
             else:
-                words.append(b"%d" % argument)
-        return b" ".join(words) + b"\n"
+                parts.append(b" %d" % argument)
+        parts.append(b"\n")
+        return b"".join(parts)
 
 
 class Reply(NamedTuple):
@@ -226,7 +228,9 @@ def _value(words: Sequence[bytes]) -> object:
     current: list[object] = []
     outer: list[tuple[list[object], bytes]] = []
     for word in words:
-        if word in _BRACKETS:
+        if len(word) > 1:  # hashing a long word would take as long as decoding it
+            current.append(_scalar(word))
+        elif word in _BRACKETS:
             inner: list[object] = []
             current.append(inner if word == b"[" else Map(inner))
             outer.append((current, word))
@@ -250,7 +254,7 @@ def _scalar(word: bytes) -> object:
     kind = word[:1]
     try:
         if kind == b"x":
-            return binascii.unhexlify(word[1:])
+            return binascii.unhexlify(memoryview(word)[1:])
         if kind in (b"s", b"e"):
             # A rule may demand valid Unicode, so that a wrong byte has to reach it.
             text = binascii.unhexlify(word[1:]).decode(errors="surrogateescape")
