@@ -416,6 +416,11 @@ class Fuzz(Check):
     """A reference to a `fields.Split` function, if an input encodes several values."""
     prepare: Reference | None = dataclasses.field(default=None, kw_only=True)
     """A reference to a function `prepare(subject)`, for work that must precede all executions."""
+    is_costly: Reference | None = dataclasses.field(default=None, kw_only=True)
+    """A reference to a quick function `is_costly(data)`, for inputs that are very slow.
+
+    The search gives those at most a fifth of its time.
+    """
     rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
     """Whether the grammar gets nearly all of the time, instead of about half of it.
 

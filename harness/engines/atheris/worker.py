@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import os
 import pathlib
@@ -24,6 +25,7 @@ from fuzzfarm.harness.engines.atheris import libfuzzer_host
 from fuzzfarm.harness.engines.atheris.corpus_intake import CorpusIntake, files_in
 from fuzzfarm.harness.engines.atheris.executor import Executor
 from fuzzfarm.harness.engines.atheris.search_settings import SearchSettings
+from fuzzfarm.harness.engines.byte_mutation import costly_inputs
 from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Search, Subject
 from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
 from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler, Strategy
@@ -57,6 +59,7 @@ from fuzzfarm.targets.support import effort
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import deviations, remarks, rules
+from fuzzfarm.targets.toolkit.references import load
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
@@ -90,6 +93,9 @@ class AtherisWorker:
             clock.count(lambda: executor.count() * EXECUTION_S)
         self._counters = executor.counters
         self._search = Search(self._subject(), spec.seed, executor.repeats)
+        # The gate's few executions leave no room to skip any.
+        if (reference := getattr(loaded.check, "is_costly", None)) and not spec.deterministic:
+            self._search.guard(functools.partial(costly_inputs.rationed, load(reference)))
         executor.execution_s = lambda: self._search.execution_s
         self._nearness = Nearness(self._search, focus.read(spec.focus)) if spec.focus else None
         self._intake = CorpusIntake(self._backlog(), self._search) if spec.store else None

@@ -101,6 +101,13 @@ def wire(
     return b"".join((*map(bytes, packets), rest))
 
 
+def is_large(data: bytes) -> bool:
+    """Return whether `wire` pads a packet of an input to about 16 MiB."""
+    if not dialog.may_be_large(data) or (data and data[0] & NUMBERED[0]):
+        return False
+    return Dialog.read(data).large
+
+
 def split(stream: bytes) -> tuple[list[Packet], bytes]:
     """Return the complete packets of a stream, and the bytes after them."""
     packets = []
