@@ -18,6 +18,7 @@ from fuzzfarm.harness.workers import server_probes
 from fuzzfarm.harness.workers.instrumentation import code_words, omissions
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.program.settings import ProgramSettings, in_record
 
@@ -29,8 +30,8 @@ BY_ADDRESS: Final = (
     "a server at an address offers no coverage: give it `command`, `build` and `coverage = true`"
 )
 NOT_INSTRUMENTED: Final = (
-    "its program is not instrumented: give it `coverage = true`, and a `build` that finds its "
-    "compiler on PATH"
+    "its program is not instrumented: give it `coverage = true` and a `build` that finds its "
+    "compiler on PATH, and remove the results of earlier builds"
 )
 SLOW_S: Final = 0.1
 SLOW_FACTOR: Final = 10
@@ -45,6 +46,8 @@ class Guide:
         self._name = name
         self._secrets = secrets
         self._is_program = is_program
+        # The effort includes the work of a program, and leaves out the waits on a busy machine.
+        self._now_s = clock.now_s if is_program else time.monotonic
         self._coverage: Coverage | None = None
         self._began_s = 0.0
         self._executions = 0
@@ -74,7 +77,7 @@ class Guide:
             if not self._is_program and self._executions.bit_count() == 1:
                 self._learn(self._coverage.words())
             self._coverage.begin(self.ignored, compares=self.compares)
-            self._began_s = time.monotonic()
+            self._began_s = self._now_s()
 
     @contextlib.contextmanager
     def comparing(self) -> Iterator[None]:
@@ -99,7 +102,7 @@ class Guide:
         """Return the edges since `begin`, or None if the input is too slow to be kept."""
         if self._coverage is None:
             return ()
-        took_s = time.monotonic() - self._began_s
+        took_s = self._now_s() - self._began_s
         is_slow = took_s > SLOW_S and took_s > SLOW_FACTOR * statistics.median(self._recent_s)
         self._recent_s.append(took_s)
         return None if is_slow else self._coverage.reached()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import pathlib
 import re
@@ -31,7 +32,8 @@ def among(items: Sequence[Selected]) -> list[ProgramSettings]:
         if item.program:
             found.append(item.program)
         elif item.command and (build := builder.own_build(item)):
-            found.append(ProgramSettings(str(build.folder), item.command, build.command))
+            settings = ProgramSettings(str(build.folder), item.command, build.command)
+            found.append(dataclasses.replace(settings, coverage=bool(build.coverage)))
     return found
 
 
@@ -43,7 +45,8 @@ def steps(programs: Sequence[ProgramSettings], root: pathlib.Path) -> list[Step]
         if folder and _has_npm_lock(folder):
             found.append(Step("npm ci", _relative(folder, root)))
     for program in programs:
-        if program.build and not program.glue:  # only fuzzfarm can complete that glue
+        # Only fuzzfarm can complete the glue, and add coverage.
+        if program.build and not (program.glue or program.coverage):
             found.append(Step(program.build, _relative(program.project, root), is_build=True))
     return list(dict.fromkeys(found))
 

@@ -63,20 +63,23 @@ class Scope(enum.Enum):
     ALL = "all"
 
 
-def main(folder: str, name: str, *arguments: str) -> NoReturn:
+def main(shims: str, name: str, *arguments: str) -> NoReturn:
     """Replace this process with the real tool. The tools that it starts get no shim."""
-    os.environ["PATH"] = os.pathsep.join(it for it in os.get_exec_path() if it != folder)
+    os.environ["PATH"] = os.pathsep.join(it for it in os.get_exec_path() if it != shims)
     tool = shutil.which(name)
     if tool is None:
         print(f"{name}: not found", file=sys.stderr)
         sys.exit(127)
     if scope := os.environ.pop(SCOPE, ""):
+        # The build of another revision cannot write to a folder on PATH.
+        folder = pathlib.Path(shims).with_name("runtime")
+        folder.mkdir(exist_ok=True)
         if name == "cargo":
-            _prepare_cargo(arguments, pathlib.Path(folder))
+            _prepare_cargo(arguments, folder)
         elif name == "go":
-            arguments = _for_go(tool, arguments, pathlib.Path(folder))
+            arguments = _for_go(tool, arguments, folder)
         else:
-            arguments = _for_c(tool, arguments, pathlib.Path(folder), Scope(scope))
+            arguments = _for_c(tool, arguments, folder, Scope(scope))
     os.execv(tool, [tool, *arguments])
 
 

@@ -91,7 +91,7 @@ def _measured(spec: Spec, loaded: Loaded) -> dict[str, object]:
 
 def _run(spec: Spec, loaded: Loaded, inputs: Sequence[bytes], edges: _Edges) -> list[bool]:
     """Run inputs until the deadline, and return whether each has passed."""
-    passed = []
+    passed: list[bool] = []
     for sequence in inputs:
         if passed and now_s() >= spec.deadline_s:
             break

@@ -50,7 +50,8 @@ class InlineCounters:
         # The descriptor refers to the address space. It has no content once the process has ended
         # or runs another program, whose memory must not be written.
         if self._read(1):
-            source = _Range(ctypes.cast(ctypes.c_char_p(values), ctypes.c_void_p).value, self.size)
+            address = ctypes.cast(ctypes.c_char_p(values), ctypes.c_void_p).value or 0
+            source = _Range(address, self.size)
             _LIBC.process_vm_writev(self._pid, source, _ONE, self._destination, _ONE, _NO_FLAGS)
 
     def read(self) -> bytes:
