@@ -61,7 +61,12 @@ def _own(home: Home, job: Job) -> Iterator[Input]:
     described = job.selected.subject.described
     # `job.seeds` has copies of these, but a failing seed should be reported by its own name.
     seeds = CommonSettings.of(described.settings).seeds if described else ()
-    folders = (*(pathlib.Path(os.path.relpath(it)) for it in seeds), job.seeds, stored)
+    folders = (
+        *(pathlib.Path(os.path.relpath(it)) for it in seeds),
+        job.seeds,
+        *job.saved_seeds,
+        stored,
+    )
     yield from map(read, files_in(it for it in folders if it.is_dir()))
     if job.usual_engine.inputs.allows_empty:
         yield Input("the empty input", b"")

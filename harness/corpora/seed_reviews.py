@@ -32,7 +32,7 @@ def _of(job: Job, given: Sequence[pathlib.Path]) -> Iterator[str]:
     described = job.selected.subject.described
     # `job.seeds` has copies of these, but under other names.
     own = CommonSettings.of(described.settings).seeds if described and job.inputs.collect else None
-    folders = [*(map(pathlib.Path, own) if own else [job.seeds]), *given]
+    folders = [*(map(pathlib.Path, own) if own else [job.seeds]), *job.saved_seeds, *given]
     for path in itertools.islice(_files(folders), MOST_FILES):
         item = input_files.read(path)
         if item.problem or len(item.data) > job.selected.check.max_size_bytes:

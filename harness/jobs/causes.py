@@ -124,7 +124,7 @@ def _analysed(
 
 def _samples(home: Home, job: Job, folder: pathlib.Path) -> list[pathlib.Path]:
     """Copy some seeds and corpus inputs, which a run may prune meanwhile, and return the files."""
-    folders = (job.seeds, home.corpus(job.selected.found.name, job.corpus))
+    folders = (*job.seed_folders, home.corpus(job.selected.found.name, job.corpus))
     listed = itertools.zip_longest(*(sorted(source.glob("[!.]*")) for source in folders))
     copies: list[pathlib.Path] = []
     for path in itertools.islice(filter(None, itertools.chain.from_iterable(listed)), MOST_SAMPLES):

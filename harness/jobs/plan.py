@@ -17,7 +17,7 @@ from fuzzfarm.harness.jobs.other_versions import with_other_release
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol import subjects
 from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE, Spec
-from fuzzfarm.targets.discovery import server_subjects
+from fuzzfarm.targets.discovery import seed_settings, server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import installed, is_third_party, require
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -315,6 +315,40 @@ class Job:
         return self.selected.found.corpus / self.inputs.seeds
 
     @property
+    def saved_seeds(self) -> tuple[pathlib.Path, ...]:
+        """The folders of seeds that the settings name for the job."""
+        if not self.selected.check.takes_files:
+            return ()
+        folders = tuple(filter(pathlib.Path.is_dir, seed_settings.folders_of(self.selected)))
+        if self.inputs.encode is None or self.home is None:
+            return folders
+        from fuzzfarm.harness.jobs import collected_seeds
+
+        root = self._collected_in(self.home)
+        return tuple(
+            collected_seeds.encoded_copy(self.selected.subject, it, root) for it in folders
+        )
+
+    @property
+    def harvest(self) -> pathlib.Path | None:
+        """The folder with the inputs in the project's tests, or None if the job takes none."""
+        item = self.selected
+        is_users = item.is_users and item.subject.described is not None
+        if not (is_users and item.check.takes_files and item.check.harvests and self.home):
+            return None
+        from fuzzfarm.harness.jobs import collected_seeds
+
+        saved, root = seed_settings.folders_of(item), self._collected_in(self.home)
+        return collected_seeds.harvest_of(item.subject, saved, item.check.max_size_bytes, root)
+
+    @property
+    def seed_folders(self) -> tuple[pathlib.Path, ...]:
+        """The existing ones of `seeds`, `saved_seeds` and `harvest`."""
+        return tuple(
+            it for it in (self.seeds, *self.saved_seeds, self.harvest) if it and it.is_dir()
+        )
+
+    @property
     def has_own_seeds(self) -> bool:
         """Whether the project provides seeds, apart from those that fuzzfarm has or derives."""
         found = self.selected.found
@@ -322,6 +356,7 @@ class Job:
             not found.built_in
             or not (found.corpus / self.inputs.seeds).is_relative_to(found.corpus)
             or bool(CommonSettings.of_subject(self.selected.subject).seeds)
+            or bool(self.saved_seeds)
             or self.engine.capabilities.has_seeds_in_code
         )
 

@@ -26,6 +26,7 @@ from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.targets.discovery import seed_settings
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children
@@ -61,9 +62,8 @@ def applied(
 
 def request_of(job: Job) -> RecordingRequest:
     """Return the request to record a job's package, in that job's environment and sandbox."""
-    return RecordingRequest(
-        job.selected.subject, job.subject_version, functools.partial(_record, job)
-    )
+    record, seeds = functools.partial(_record, job), seed_settings.folders_of(job.selected)
+    return RecordingRequest(job.selected.subject, job.subject_version, record, seeds)
 
 
 class _Inquiry(NamedTuple):

@@ -81,7 +81,7 @@ def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
     kept = home.corpus(job.selected.found.name, job.corpus)
     return [
         path
-        for folder in (job.seeds, kept)
+        for folder in (job.seeds, *job.saved_seeds, kept)
         if folder.is_dir()
         for path in sorted(folder.iterdir())
         if path.is_file() and not path.name.startswith(".")

@@ -20,7 +20,7 @@ from fuzzfarm.harness.planning.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MECHANISM
-from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery import attached_servers, seed_settings
 from fuzzfarm.targets.discovery.other_languages import language_at
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
@@ -142,6 +142,8 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     for mistake in mistakes:
         warn(f"left out: {mistake.error}")
     libfuzzer_arguments.require_use(request.libfuzzer, jobs)
+    for job in jobs:
+        seed_settings.require_folders(job.selected)
     if not for_nodes:  # each node does this for itself
         jobs = _for_this_machine(jobs, request, warn, is_replay=arguments.runs == 0)
         if arguments.runs:

@@ -29,8 +29,8 @@ from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import dictionaries
-from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings, is_of_package
+from fuzzfarm.targets.toolkit.harvest.folders import SEED_PARENTS
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 REGRESSIONS: Final = "regression input"
@@ -141,7 +141,7 @@ def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
         yield from _event("target", (it for it in sources if it.stem not in stems), reason)
     used = _used_files(selected)
     beside = (path for it in sources if it.stem in stems for path in _named_after(it))
-    reason = "only files next to the binary are used; let the build make a copy there"
+    reason = "it is used only next to the binary; let the build make a copy there"
     copied = {path.name for path in used} | {f"{stem}.options" for stem in stems}
     yield from _event("seed file", (it for it in beside if it.name not in copied), reason)
 

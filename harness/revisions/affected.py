@@ -15,6 +15,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.revisions.import_graph import ImportGraph, ImportReach, names_of
+from fuzzfarm.targets.discovery import seed_settings
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
@@ -215,7 +216,10 @@ def _companions(selected: Selected, changed: Changed) -> list[pathlib.Path]:
     subject = selected.subject
     if subject.described is None:
         return []
-    paths = [*CommonSettings.of_subject(subject).seeds]
+    paths = [
+        *CommonSettings.of_subject(subject).seeds,
+        *map(str, seed_settings.folders_of(selected)),
+    ]
     paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
     paths += (f"{file.removesuffix('.py')}.options" for file in subject.described.files)
     own = [pathlib.Path(path).resolve() for path in paths]
@@ -301,7 +305,7 @@ def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.
     """Return the absolute `files` that are the target's seeds, dictionary or options."""
     subject = selected.subject
     settings = CommonSettings.of_subject(subject)
-    paths = [*settings.seeds]
+    paths = [*settings.seeds, *map(str, seed_settings.folders_of(selected))]
     paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
     options = f"{pathlib.Path(settings.binary).name}.options"
     own = _resolved(paths)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import enum
-import pathlib
 from collections.abc import Generator, Sequence
 
 from fuzzfarm.harness.crashes import chance, stored_contracts
@@ -162,7 +161,7 @@ def _is_alike(one: Failure, other: Failure) -> bool:
 def _seeds(job: Job) -> list[bytes]:
     """Return the target's smallest seeds, or one empty input if it has no seeds."""
     try:
-        paths = [path for path in pathlib.Path(job.seeds).iterdir() if path.is_file()]
+        paths = [path for it in job.seed_folders for path in it.iterdir() if path.is_file()]
     except OSError:
         return [b""]
     sized = sorted((path.stat().st_size, path.name, path) for path in paths)

@@ -26,7 +26,6 @@ from fuzzfarm.harness.support.early_start import variables
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
@@ -34,6 +33,7 @@ from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.roles import Role, names_tests
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.harvest import files
 
 _RELEASE: Final = re.compile(r"([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")
 

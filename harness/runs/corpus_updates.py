@@ -44,6 +44,8 @@ class CorpusUpdates:
 
     def problems(self) -> Iterator[tuple[Job, Event]]:
         """Yield a notice for each problem with seeds or stored inputs, only once in a run."""
+        yield from ((job, Noticed(note)) for note, job in self._slots.notes)
+        self._slots.notes.clear()
         for problem, job in self._slots.problems:
             if problem not in self._reported_problems:
                 self._reported_problems.add(problem)

@@ -12,6 +12,7 @@ import re
 import time
 from collections.abc import Hashable, Mapping, Sequence
 
+from fuzzfarm.harness.corpora import seed_origins
 from fuzzfarm.harness.corpora.corpora import Corpora, reader_of
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_secrets import screened
@@ -77,6 +78,9 @@ class Slots:
         """The time that workers have to shut down gracefully, in wall-clock seconds."""
         self.problems: list[tuple[str, Job]] = []
         """Messages for the user about a job's seeds and corpus."""
+        self.notes: list[tuple[str, Job]] = []
+        """Further messages, which are printed even if another job has had the same one."""
+        self._announced: set[tuple[str, str]] = set()
         for index, job in enumerate(jobs):
             if options.mode.is_steered:  # the corpus must keep what a later job may need
                 self._corpus_of(job)
@@ -248,7 +252,8 @@ class Slots:
         examples = () if checks_fix else running.job.examples
         own = []
         if not checks_fix:  # the search for an incomplete fix starts from the witnesses alone
-            own = [running.job.seeds, *examples, *running.job.more_seeds]
+            own = [running.job.seeds, *running.job.saved_seeds, *examples, *running.job.more_seeds]
+            self._prepare_harvest(running)
         sources = [*own, *self._options.seeds, *stored]
         running.owes_seeds = not checks_fix and (
             bool(self._options.seeds) or running.job.has_own_seeds
@@ -265,13 +270,27 @@ class Slots:
         )
         if not grows_corpus:
             small = sum(1 for _ in running.seeds_folder.iterdir())
-            running.limit.stored = small + len(running.large_seeds)
+            running.limit.stored = small + len(running.large_seeds) + len(running.harvest)
             self.problems += [(problem, running.job) for problem in problems]
             return
         # The examples are so many that they would use up a small number of executions.
         running.limit.stored = sum(1 for folder in examples for _ in folder.iterdir())
+        running.limit.stored += len(running.harvest)
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
+
+    def _prepare_harvest(self, running: RunningJob) -> None:
+        """Give a job the inputs in the project's tests, and report where its seeds come from."""
+        job = running.job
+        if (folder := job.harvest) is None:
+            return
+        files = sorted(map(str, folder.iterdir()))
+        # They run in addition to a number of executions, and at most double it.
+        running.harvest = tuple(files[: self._options.executions])
+        subject = (job.selected.found.name, job.selected.subject_name)
+        if subject not in self._announced:
+            self._announced.add(subject)
+            self.notes.append((seed_origins.line(job, self._options.seeds, len(files)), job))
 
     def sharing(self, corpus: Corpus) -> set[str]:
         """Return the index names of the subjects whose jobs share this corpus."""

@@ -163,7 +163,7 @@ def _sample(home: Home, jobs: Mapping[str, Job]) -> list[tuple[str, str]]:
     listed = [
         [(check, str(path)) for path in sorted(folder.glob("[!.]*"))]
         for check, job in jobs.items()
-        for folder in (job.seeds, home.corpus(job.selected.found.name, job.corpus))
+        for folder in (*job.seed_folders, home.corpus(job.selected.found.name, job.corpus))
     ]
     mixed = filter(None, itertools.chain.from_iterable(itertools.zip_longest(*listed)))
     return list(itertools.islice(mixed, CORPUS_PORTIONS * CORPUS_PORTION))

@@ -100,6 +100,7 @@ TARGET = Target(
             summary="time grows at most linearly when a part of the text is repeated",
             grammar=BRIEF,
             seeds="growing",
+            harvests=False,
             max_size_bytes=1024,
             growth_share=0.2,
             timeout_s=10.0,

@@ -15,7 +15,7 @@ SETTINGS = (
     "targets", "tests", "servers", "nightly", "release", "audit", "apps",
     "sandbox", "secrets", "functions", "harnesses", "builds", "clusters", "distributed",
     "package", "subjects",
-    "arguments", "formats", "ignore",
+    "arguments", "formats", "seeds", "ignore",
 )  # fmt: skip
 """The valid keys of the `[tool.fuzzfarm]` table."""
 

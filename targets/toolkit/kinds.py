@@ -48,6 +48,8 @@ class Inputs:
 
     It runs in the supervisor, so it must not import the code under test.
     """
+    encode: Reference | None = None
+    """A reference to a function `encode(subject, texts)` that turns plain bytes into inputs."""
 
     def parts(self) -> Inputs:
         """Return a copy in which the grammar fills in any unset `mutate`, `strategy` or
@@ -292,6 +294,8 @@ class Check:
     """Whether an input is a sequence of steps, so that a bug may need no new branch."""
     keeps_data: ClassVar[bool] = False
     """Whether the subject is meant to store what it receives, so that growth is no leak."""
+    takes_files: ClassVar[bool] = False
+    """Whether the content of any file can be an input."""
 
     subjects: tuple[str, ...] | None = None
     """The names of the subjects that the check applies to, or None for all subjects of the
@@ -324,6 +328,8 @@ class Check:
     """
     roots: tuple[str, ...] = ()
     """The folders that a path made from the input must not leave, relative to the project."""
+    harvests: bool = True
+    """Whether the test files and literals of the user's project are tried, if it takes files."""
     fails_by_chance: bool = False
     """Whether its failures are races, which the gate therefore seeks several times on the base."""
     for_code: Check | None = None
@@ -374,6 +380,7 @@ class Fuzz(Check):
     """
 
     engine = "atheris"
+    takes_files = True
     detects_by_default = True
     is_generated: ClassVar[bool] = False
     """Whether all new inputs come from the strategy, whose function then receives the subject."""
@@ -440,6 +447,7 @@ class Generated(Fuzz):
     """
 
     engine = "strategy"
+    takes_files = False
     detects_by_default = False
     is_generated = True
     keeps_data = True
@@ -464,6 +472,7 @@ class Programs(Fuzz):
     """
 
     engine = "programs"
+    takes_files = False
 
     max_size_bytes: int = dataclasses.field(default=1 << 18, kw_only=True)
     former: Check | None = dataclasses.field(default=None, kw_only=True)
@@ -479,6 +488,7 @@ class GoFuzz(Check):
     """A check that Go's own fuzzer performs on a Fuzz function. Inputs are Go's corpus files."""
 
     engine = "go"
+    takes_files = True
     needs_linux = True
 
     summary: str

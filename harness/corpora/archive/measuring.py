@@ -78,7 +78,9 @@ def measure(
 def edges_with_seeds(job: Job, inputs: Iterable[pathlib.Path]) -> int:
     """Return the branches that the job's seeds and these files reach together."""
     limit = job.selected.check.max_size_bytes
-    sources = filter(pathlib.Path.is_dir, (job.seeds, *job.examples, *job.more_seeds))
+    sources = filter(
+        pathlib.Path.is_dir, (job.seeds, *job.saved_seeds, *job.examples, *job.more_seeds)
+    )
     with temporary_folder("fuzzfarm-measure-") as scratch:
         seeds = scratch / "seeds"
         store = scratch / "store"

@@ -13,7 +13,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.distributed.project.package import absolute
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.discovery import requirements, server_subjects
+from fuzzfarm.targets.discovery import requirements, seed_settings, server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.cluster import describing as clusters
@@ -87,6 +87,7 @@ def needs_of(job: Job) -> Needs:
     )
     if (kept := rulings.place(item.found)) != item.found.corpus:
         needs.files.append(kept)
+    needs.files += seed_settings.folders_of(item)
     if not item.found.built_in and item.found.sys_path:
         needs.files.append(item.found.corpus)
     if described is not None and not item.subject.shipped:

@@ -42,11 +42,13 @@ class SearchSettings:
         self._check = loaded.check if isinstance(loaded.check, Fuzz) else Fuzz("", "")
         self._harness = harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
         self._flags = harness.flags if harness else {}
+        self._harvest = [pathlib.Path(path).read_bytes() for path in spec.harvest]
         self.max_size = loaded.check.max_size_bytes
         """The size of the largest input that is kept."""
         if loaded.subject.described is not None and loaded.inputs.collect:
             seeds = (entry for folder in spec.seeds for entry in pathlib.Path(folder).iterdir())
-            sizes = (it.stat().st_size + ENCODING_BYTES for it in seeds)
+            sizes = [it.stat().st_size for it in seeds] + [*map(len, self._harvest)]
+            sizes = [size + ENCODING_BYTES for size in sizes]
             self.max_size = min(companions.max_len(self._flags, sizes), self.max_size)
         if spec.deterministic and loaded.subject.of_target:
             # A few long inputs would take most of a gate's time. The long seeds still run once.
@@ -94,7 +96,9 @@ class SearchSettings:
             if sys_monitoring.has_atheris()
             else ByteMutator(search.rng, self.words, search.pool.texts),
             own=loaded.own,
-            seeds=seeds,
+            seeds=[*seeds, *self._harvest],
+            harvest=self._harvest,
+            harvest_s=spec.harvest_s,
             dictionary=self._entries,
             len_control=self._flags.get("len_control", len_control),
             depth=max(self._flags.get("mutate_depth", 5), 1),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from fuzzfarm.harness.engines.byte_mutation import literals
 from fuzzfarm.harness.engines.byte_mutation.fragments import Fragments
 from fuzzfarm.harness.engines.byte_mutation.growth import GrowthSearch
+from fuzzfarm.harness.engines.byte_mutation.harvested import Harvested
 from fuzzfarm.harness.engines.byte_mutation.length_control import LengthControl
 from fuzzfarm.harness.engines.byte_mutation.loop import Mutation, Search
 from fuzzfarm.harness.engines.byte_mutation.operand_forms import Replacement
@@ -44,6 +45,9 @@ class Setup:
     own: tuple[str, ...] = ()
     """The prefixes of the subject's modules."""
     seeds: Sequence[bytes] = ()
+    harvest: Sequence[bytes] = ()
+    """Those of the seeds that have not run yet, because they are only guesses."""
+    harvest_s: float = 0.0
     dictionary: Sequence[bytes] = ()
     len_control: int = 0
     depth: int = 5
@@ -132,6 +136,9 @@ def _stages(search: Search, setup: Setup) -> Iterator[Strategy]:
     scale = 0.1 if setup.trusts_grammar else 0.4 if setup.grammar else 1.0
     fragments, values = Fragments(search), ValueMutations(search)
     examples = WholeValues(search, setup.seeds, setup.dictionary)
+    if setup.harvest:
+        harvested = Harvested(search, setup.harvest)
+        yield Strategy("harvest", harvested.step, 6, 0.0, harvested.is_ready, setup.harvest_s)
     yield Strategy("fragments", fragments.step, 1.5 * scale, is_ready=fragments.is_ready)
     yield Strategy("values", values.step, 1, 0.03, values.is_ready)
     yield Strategy("examples", examples.step, 6, 0.1, examples.is_ready)

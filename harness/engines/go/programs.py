@@ -43,6 +43,8 @@ HOOKS_OFF: Final = (
     "an input failed only under fuzzfarm's hooks or with GOMAXPROCS=1, and is no crash; the worker "
     "went on as under go test -fuzz, without the dictionary and the limits"
 )
+_HARVEST: Final = "harvest-"
+"""The mark of the files from the project's tests. It sorts them last, and the hooks look for it."""
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
 _BASELINE: Final = re.compile(r"fuzz: elapsed: \S+, gathering baseline coverage: (\d+)/(\d+) ")
@@ -169,6 +171,9 @@ class Fuzzer(_GoProgram):
         """Stage the initial inputs and the dictionary, and return the command for fuzzing."""
         self._spec = spec
         self._unmeasured = stage_inputs(spec, self._cache, everything=self.measures_all)
+        for path in map(pathlib.Path, spec.harvest if self.settings.has_hooks else ()):
+            if hashlib.sha256(data := path.read_bytes()).hexdigest() not in spec.deadly:
+                (self._cache / f"{_PREFIX}{_HARVEST}{path.name}").write_bytes(data)
         words = source.words_in(pathlib.Path(self.settings.folder))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
         words = [word for word in words if not masking.current().in_input(word)]
@@ -199,6 +204,7 @@ class Fuzzer(_GoProgram):
             "FUZZFARM_CONTROL": "\n".join(control),
             "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
+            "FUZZFARM_HARVEST_MS": str(round(1000 * spec.harvest_s)),
             "FUZZFARM_SEED": str(spec.seed),
             "FUZZFARM_STEADY": "1" * spec.deterministic,
             "FUZZFARM_MEASURE": "1" * self.measures_all,
@@ -294,6 +300,9 @@ class Fuzzer(_GoProgram):
     def _verdicts(self, status: dict[str, Any]) -> Iterator[Message]:
         """Yield the verdicts on stored inputs, from the number of features that each has added."""
         added: dict[str, int] = status.get("added", {})
+        for name in (it for it in added if _HARVEST in it and added[it] > 0):
+            data = (self._cache / name).read_bytes()
+            self._publish(hashlib.sha256(data).hexdigest()[:16], data)
         if not self._is_warming:  # Go skips copies of seeds, and inputs for other arguments
             added = dict.fromkeys(self._unmeasured, 0) | added
         verdicts: dict[str, str] = {}
@@ -316,9 +325,12 @@ class Fuzzer(_GoProgram):
                 if sha256.startswith(name):  # otherwise Go is still writing it
                     self._exported.add(name)
                     if len(data) <= self.setting.selected.check.max_size_bytes:
-                        draft = self.root / "draft"
-                        draft.write_bytes(data)
-                        shutil.move(draft, pathlib.Path(self._spec.corpus, name))
+                        self._publish(name, data)
+
+    def _publish(self, name: str, data: bytes) -> None:
+        draft = self.root / "draft"
+        draft.write_bytes(data)
+        shutil.move(draft, pathlib.Path(self._spec.corpus, name))
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
         """Return the failure that ended the coordinator, or None if it has finished."""

@@ -38,10 +38,11 @@ def new_features(
     `seen` holds the features of earlier files, and receives the new ones.
     """
     lines = Merge(binary, folder, on_poll).run(files)
-    return _added_features(lines, len(files), set() if seen is None else seen)
+    return added_features(lines, len(files), set() if seen is None else seen)
 
 
-def _added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> list[int | None]:
+def added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> list[int | None]:
+    """Return the result of `new_features` for the lines that `Merge` has recorded."""
     counts: list[int | None] = [None] * files
     for _, index, *features in (words for words in lines if words[:1] == [b"FT"]):
         before = len(seen)
@@ -84,7 +85,7 @@ def _measure(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder = pathlib.Path(spec.folder)
     channel.send_ready()
     lines = Merge(binary, folder, driver.Heartbeat(channel)).run(files)
-    counts = _added_features(lines, len(files), set())
+    counts = added_features(lines, len(files), set())
     edges = {edge for words in lines if words[:1] == [b"COV"] for edge in words[2:]}
     channel.send(Coverage(len(edges), sum(filter(None, counts)), INITIAL))
     if 0 in counts and not any(counts):

@@ -35,11 +35,15 @@ class Merge:
         while started < len(files):
             code, output = self.resume()
             on_exit()
-            lines = [it.split() for it in self._control.read_bytes()[len(header) :].splitlines()]
+            lines = self.recorded(len(files))
             before, started = started, sum(words[:1] == [b"STARTED"] for words in lines)
             if started == before:
                 raise DoesNotStart(self._binary, code, output)
         return lines
+
+    def recorded(self, files: int) -> list[list[bytes]]:
+        """Return the words of each complete line so far, in a run of this many files."""
+        return [it.split() for it in self._control.read_bytes().split(b"\n")[files + 2 : -1]]
 
     def resume(self, *more_flags: str) -> tuple[int, str]:
         """Run libFuzzer until it ends or hangs, and return its exit code and output."""

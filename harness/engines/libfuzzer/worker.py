@@ -13,7 +13,7 @@ import signal
 import time
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import driver, measure, preload
+from fuzzfarm.harness.engines.libfuzzer import driver, harvested, measure, preload
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import PrivateCorpus
 from fuzzfarm.harness.engines.libfuzzer.occurrences import BinaryFailures
@@ -96,6 +96,9 @@ class _Worker:
         try:
             with contextlib.suppress(_Stopped):
                 self._review_corpus()
+                self._earlier_executions += harvested.take(
+                    self._spec, self._binary, self._inputs, self._while_waiting
+                )
                 while not self._is_stopping and self._has_work:
                     self._fuzz_once()
         finally:

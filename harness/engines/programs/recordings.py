@@ -5,18 +5,20 @@ This is the supervisor's side. `jobs/recordings.py` runs the recorder's process 
 
 from __future__ import annotations
 
+import hashlib
 import os
 import pathlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources, stored
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stand_ins import StandIns
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.secrets.secret_detector import kind_in
+from fuzzfarm.targets.toolkit import harvest
+from fuzzfarm.targets.toolkit.harvest import folders
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 LONGEST_TEXT: Final = 2000
@@ -40,6 +42,8 @@ class RecordingRequest(NamedTuple):
     version: str | None
     record: Callable[[dict[str, Any]], RecorderOutput]
     """A function that runs the recorder with a task."""
+    seeds: tuple[pathlib.Path, ...] = ()
+    """The user's folders with further texts."""
 
 
 def of_ordinary_tests(request: RecordingRequest, log: pathlib.Path) -> stored.Recording:
@@ -85,6 +89,8 @@ def current_file(
     package = request.subject.instrument[0]
     project = _project_of(task)
     stem = f"{package}-{release}"
+    if saved := [*folders.contents(filter(pathlib.Path.is_dir, request.seeds), LONGEST_TEXT + 1)]:
+        digest = hashlib.sha256(b"\0".join((digest.encode(), *saved))).hexdigest()[:16]
     if edited:  # whether a test passes depends on the code, too
         stem = f"edited-{stem}"
         digest = os.urandom(8).hex()
@@ -94,7 +100,7 @@ def current_file(
     except OSError:
         lines = None
     if lines is None or _is_outdated(lines, project):
-        texts = [seed for seed in seeds.collect(request.subject) if len(seed) <= LONGEST_TEXT]
+        texts = [it for it in (*saved, *harvest.of(request.subject)) if len(it) <= LONGEST_TEXT]
         lines = _new_lines(request, task)
         lines += (stored.line(text=text_of(text)) for text in texts)
         for old in folder.glob(f"{stem}-*.jsonl"):

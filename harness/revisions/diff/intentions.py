@@ -24,10 +24,10 @@ from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.harvest import files
 from fuzzfarm.targets.toolkit.program.outcomes import UNNAMED, InputError
 
 FILE: Final = ".fuzzfarm/accepted-differences.json"

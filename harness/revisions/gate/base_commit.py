@@ -177,13 +177,17 @@ def events_of(change: Changes, job: Job, executions: int, seed: int, deadline_s:
     Raise FarmError if the base cannot be checked out, or cannot get its own dependencies.
     """
     revision = revision_builds.base_of(job, checkout_of(change))
+    # The base's tests may lack an input that the change has run.
+    seeds = [f"--seeds={it.absolute()}" for it in job.seed_folders] if job.harvest else []
     with (
         builds.until(deadline_s),
         revision_builds.entered(revision, revision_builds.packages_of(job.selected)),
         temporary_folder("fuzzfarm-base-") as home,
     ):
         options = (f"--executions={executions}", f"--seed={seed}", "--jobs=1", "--home", str(home))
-        return run_python(change, _RUN, "run", job.name, "--json", *options, deadline_s=deadline_s)
+        return run_python(
+            change, _RUN, "run", job.name, "--json", *options, *seeds, deadline_s=deadline_s
+        )
 
 
 def _removed_words(change: Changes) -> set[str]:

@@ -34,7 +34,7 @@ from fuzzfarm.harness.runs.provenance.changed_sources import ChangedSources
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.targets.discovery import default_subjects, harness_arguments, ignored
+from fuzzfarm.targets.discovery import default_subjects, harness_arguments, ignored, seed_settings
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.project_targets import broken_targets
@@ -166,6 +166,8 @@ class Gate:
             lenient = self._registry.collecting(self._mistakes)
             jobs, missing = make_jobs(self.selections, lenient, home, (), 1)
             self._unusable += (f"left out: {line}" for line in missing)
+        for job in jobs:
+            seed_settings.require_folders(job.selected)
         broken = (f"left out: {target.name}: {target.error}" for target in self._registry.broken)
         for line in (*self._unusable, *broken):
             self._warn(line)

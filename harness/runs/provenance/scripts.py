@@ -17,7 +17,7 @@ import urllib.parse
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 OUTPUTS: Final = frozenset((".js", ".mjs", ".cjs"))
 """The suffixes that a generated script may have."""

@@ -54,6 +54,10 @@ class Spec:
     """The path of the corpus index, which holds the subject's verdict on each input in `store`."""
     seeds: tuple[str, ...] = ()
     """Folders with additional inputs, which are read once."""
+    harvest: tuple[str, ...] = ()
+    """Files that may be good seeds, best first. Those that add coverage join the corpus."""
+    harvest_s: float = 0.0
+    """The time for which they may delay the search."""
     dictionary: str = ""
     recording: str = ""
     """The file with the recorded calls of the project's tests, or empty if there is none."""

@@ -52,6 +52,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
             user_code.corpus_name(function, identity),
             dictionary=str(found.dictionary) if found.dictionary else None,
             collect="fuzzfarm.targets.frontends.gofuzz.seeds:collect",
+            encode="fuzzfarm.targets.frontends.gofuzz.seeds:corpus_files",
         ),
         described=Described(
             project=path,
@@ -61,6 +62,8 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
                 "function": function,
                 "memory_mib": memory_mib,
                 "seeds": [*map(str, seeds)],
+                "harness": function,
+                "seeds_in_code": "f.Add" if source.adds_seeds(folder, function) else "",
                 "format": harness_formats.chosen_in(options),
                 "flags": {},
             },

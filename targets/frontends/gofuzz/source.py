@@ -64,9 +64,20 @@ def files_with(folder: pathlib.Path, function: str) -> list[pathlib.Path]:
     return [file for file in sorted(folder.glob("*_test.go")) if function in functions_in(file)]
 
 
-@functools.lru_cache(maxsize=64)
+def adds_seeds(folder: pathlib.Path, function: str) -> bool:
+    """Return whether a Fuzz function calls `f.Add`, or passes `f` to a helper that may."""
+    return bool(re.search(r"\.Add\(|[(,]\s*f\s*[,)]", _body(str(folder), function)))
+
+
 def parameters_of(folder: str, function: str) -> str:
     """Return the fuzzed parameters of a Fuzz function, or "" unless its source is plain to see."""
+    pattern = r"\.Fuzz\(\s*func\s*\([^,()]*\*[\w.]*T\s*,([^()]*)\)"
+    found = re.findall(pattern, _body(folder, function))
+    return found[0] if len(found) == 1 else ""
+
+
+@functools.lru_cache(maxsize=64)
+def _body(folder: str, function: str) -> str:
     pattern = rf"(?ms)^func\s+{function}\s*\(.*?(?=^func\s|\Z)"
     texts = (_text(file) for file in pathlib.Path(folder).glob("*_test.go"))
     bodies = [
@@ -75,8 +86,7 @@ def parameters_of(folder: str, function: str) -> str:
         if function in text
         for body in re.findall(pattern, _NOT_CODE.sub(" ", text))
     ]
-    found = re.findall(r"\.Fuzz\(\s*func\s*\([^,()]*\*[\w.]*T\s*,([^()]*)\)", "".join(bodies))
-    return found[0] if len(found) == 1 else ""
+    return "".join(bodies)
 
 
 def skipping_source(folder: pathlib.Path, function: str) -> str:

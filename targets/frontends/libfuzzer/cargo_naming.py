@@ -53,7 +53,7 @@ def describe(argument: str) -> Subject:
     given = companions.given_flags(options)
     if "dict" in given:
         given["dict"] = str(user_code.located(given["dict"]))
-    found = companions.of(folder.path / binary.name, given)
+    found = companions.of(folder.path / binary.name, given, source=binary.source)
     next_to_source = binary.source.with_suffix(".dict")
     dictionary = found.dictionary or (next_to_source if next_to_source.is_file() else None)
     return Subject(

@@ -8,6 +8,7 @@ import pathlib
 from typing import Final
 
 from fuzzfarm.targets.discovery import harness_arguments, harness_formats
+from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.text_encoding import text_of
@@ -26,7 +27,7 @@ def describe(argument: str) -> Subject:
     given = companions.given_flags(options)
     if "dict" in given:
         given["dict"] = str(user_code.located(given["dict"]))
-    found = companions.of(path, given)
+    found = companions.of(path, given, source=_source_of(path))
     settings = {"binary": str(path), "environment": sanitizer_options(path), **found.settings()}
     settings["arguments"] = options.get(harness_arguments.OPTION, [])
     settings["format"] = harness_formats.chosen_in(options)
@@ -48,6 +49,21 @@ def describe(argument: str) -> Subject:
             source=str(path),
         ),
     )
+
+
+def _source_of(binary: pathlib.Path) -> pathlib.Path | None:
+    """Return the project's fuzz target that has the binary's name, or else its only one."""
+    from fuzzfarm.targets.toolkit.harvest import files, folders
+
+    root, topic = user_code.project_root(), folders.topic_of(binary.name)
+    sources = [it for it in files.listed(root, []) if it.suffix in C_SUFFIXES]
+    named = [it for it in sources if folders.topic_of(it.stem) == topic]
+    likely = [it for it in sources if "fuzz" in str(it.relative_to(root)).lower()]
+    for candidates in (named, likely):
+        found = [it for it in candidates if "LLVMFuzzerTestOneInput" in files.text_in(it)]
+        if len(found) == 1:
+            return found[0]
+    return None
 
 
 def sanitizer_options(binary: pathlib.Path) -> dict[str, str]:

@@ -13,6 +13,7 @@ class Binary(Check):
 
     engine = "libfuzzer"
     needs_linux = True
+    takes_files = True
 
     summary: str
 

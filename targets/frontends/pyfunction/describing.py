@@ -14,7 +14,6 @@ from fuzzfarm.targets.frontends.pyfunction import (
     TARGET,
     names,
     preparation,
-    seeds,
 )
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
@@ -44,11 +43,10 @@ def describe(argument: str) -> Subject:
 
 
 def collect(subject: Subject) -> Iterator[bytes]:
-    """Yield the seeds of the function's format, and those found in its package."""
+    """Yield the seeds of the function's format."""
     settings = FunctionSettings.of_subject(subject)
     if name := settings.format:
         yield from formats.FORMATS[name].seed_inputs()
-    yield from seeds.collect(subject)
 
 
 @functools.cache

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.discovery import pytest_settings
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.roles import names_program
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 VARIABLE: Final = "DJANGO_SETTINGS_MODULE"
 _RUNNER: Final = re.compile(r"(?:run|load|quick)[-_]?tests?\.(?:py|sh)|tests?_?runner\.py")

@@ -11,10 +11,9 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.pyfunction import METHODS, names
+from fuzzfarm.targets.frontends.pyfunction import METHODS, example_calls, names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.frontends.pyfunction.seeds import examples
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
@@ -54,7 +53,7 @@ def recognize(text: str, options: Options) -> list[str]:
     is_typed = is_typed or (
         module is not None
         and not kept["format"]
-        and examples.pass_values(module, name.qualname, search)
+        and example_calls.pass_values(module, name.qualname, search)
     )
     if is_typed and kept["format"]:
         raise FarmError(

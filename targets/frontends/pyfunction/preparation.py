@@ -14,10 +14,10 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.django_settings import VARIABLE
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.support import signatures
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 _CONFTESTS: Final = ("conftest.py", "tests/conftest.py", "test/conftest.py")
 _SETS_UP: Final = re.compile(r"os\.environ\b|settings\.configure\(|django\.setup\(")

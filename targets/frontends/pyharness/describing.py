@@ -71,7 +71,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(path.stem, name),
             dictionary=str(found.dictionary) if found.dictionary else None,
-            collect="fuzzfarm.targets.frontends.pyharness.seeds:collect",
+            collect="fuzzfarm.targets.toolkit.binaries.companions:collect",
         ),
         described=Described(
             project=main,

@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Final
 
 from fuzzfarm.targets.kit import program_code, sampling
 from fuzzfarm.targets.kit.api import mistakes
-from fuzzfarm.targets.kit.api.inputs import MOST_COMPARED_BYTES, Inputs
+from fuzzfarm.targets.kit.api.inputs import MOST_COMPARED_BYTES, Inputs, Texts
 from fuzzfarm.targets.kit.api.judging import Call, Case, Equals
 from fuzzfarm.targets.kit.code import Code
 from fuzzfarm.targets.kit.comparing import Comparison, Step
@@ -160,6 +160,7 @@ class Kit(Declaration, abc.ABC):
                 grammar=f"{reference}.inputs.grammar",
                 sensitive=is_sensitive,
                 rarely_blurred=self.cost > 1,
+                harvests=isinstance(self.inputs, Texts),
             )
             for name in self.checks
         }

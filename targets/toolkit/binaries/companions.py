@@ -1,7 +1,7 @@
 """Finds the seed corpus, dictionary and options of a fuzz target by OSS-Fuzz's naming.
 
-For `fuzz_x.py` or the binary `fuzz_x`, these are `fuzz_x_seed_corpus.zip` or a folder with that
-name, `fuzz_x.dict` and `fuzz_x.options`.
+For `fuzz_x.py` or the binary `fuzz_x`, these are `fuzz_x.dict`, `fuzz_x.options`, and the seeds
+that `harvest.folders` finds.
 """
 
 from __future__ import annotations
@@ -9,26 +9,22 @@ from __future__ import annotations
 import configparser
 import contextlib
 import dataclasses
-import os
 import pathlib
-import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.support import bounded_files
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.support.folder_walk import files_below
 from fuzzfarm.targets.support.spelling import ambiguity
 from fuzzfarm.targets.toolkit import formats
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings, FailingInput
+from fuzzfarm.targets.toolkit.harvest import folders
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 LARGEST_BYTES: Final = 1 << 20
 """The size of the largest input, unless `max_len` allows more. It is libFuzzer's limit too."""
 USUAL_BYTES: Final = 4096
 """The size of the largest generated input, unless `max_len` or a larger seed changes it."""
-MOST_SEED_BYTES: Final = 256 << 20
-"""The limit for all seeds of a target together, which also bounds what an archive unpacks to."""
 MEMORY_MIB: Final = 2048
 """The default of libFuzzer's `-rss_limit_mb`."""
 USUAL_SECONDS: Final = 5
@@ -41,8 +37,6 @@ SEARCH_FLAGS: Final = (
     "prefer_small", "shuffle", "keep_seed", "cross_over_uniform_dist",
 )  # fmt: skip
 """The libFuzzer flags that only change the search, and are passed on to it."""
-SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
-"""The folders that hold one folder of seeds for each fuzz target."""
 LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
 FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
 """The libFuzzer flags that belong to one fuzz target, and not to the run."""
@@ -70,8 +64,12 @@ class Companions:
 
     def settings(self) -> dict[str, Any]:
         """Return the seeds and flags as JSON data for `Described.settings`."""
-        seeds = [*map(str, self.seeds)]
-        return {"seeds": seeds, "flags": dict(self.flags), "companions_of": str(self.path)}
+        return {
+            "seeds": [*map(str, self.seeds)],
+            "flags": dict(self.flags),
+            "companions_of": str(self.path),
+            "harness": self.path.name,
+        }
 
 
 def limits_of(flags: Mapping[str, int]) -> dict[str, Any]:
@@ -85,10 +83,13 @@ def limits_of(flags: Mapping[str, int]) -> dict[str, Any]:
     return limits
 
 
-def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
+def of(
+    path: pathlib.Path, *given: Mapping[str, str], source: pathlib.Path | None = None
+) -> Companions:
     """Return the companions of a fuzz target. Raise FarmError if a flag has an invalid value.
 
     Flags in `given` take precedence over the options file, and later ones over earlier ones.
+    Seeds may also be beside the `source` file of a compiled target.
     """
     name, folder = path.name.removesuffix(".py"), path.parent
     flags = _options(folder / f"{name}.options")
@@ -96,13 +97,7 @@ def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
         flags.update(more)
     named = [folder / flags["dict"]] if "dict" in flags else []
     dictionaries = (*named, *(folder / it / f"{name}.dict" for it in ("", "dictionaries")))
-    zips = [folder / f"{name}_seed_corpus.zip"]
-    folders = [folder / f"{name}_seed_corpus"]
-    folders += [folder / parent / name for parent in SEED_PARENTS]
-    seeds = (*filter(pathlib.Path.is_file, zips), *filter(pathlib.Path.is_dir, folders))
-    if not seeds:  # a project with one kind of input often has a single folder for all targets
-        shared = (folder / parent for parent in ("corpus", "seeds", "seed_corpus"))
-        seeds = tuple(it for it in shared if it.is_dir() and _holds_only_files(it))
+    seeds = folders.of_harness(folder / name, source)
     numbers = {
         flag: number(flag, value, path.name)
         for flag, value in flags.items()
@@ -157,59 +152,13 @@ def format_samples(subject: Subject) -> Iterator[bytes]:
 def own_seeds(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds in the folders and zip files of a described subject."""
     settings = CommonSettings.of_subject(subject)
-    left = MOST_SEED_BYTES
     largest = max((settings.flags or {}).get("max_len", 0), LARGEST_BYTES)
-    for source in map(pathlib.Path, settings.seeds):
-        for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
-            left -= len(data)
-            if left < 0:
-                limit = f"the seeds exceed {MOST_SEED_BYTES >> 20} MiB; remove large files"
-                print(f"left out: the rest of {source}: {limit}", file=sys.stderr)
-                return
-            yield data
+    return folders.contents(map(pathlib.Path, settings.seeds), largest)
 
 
 def max_len(flags: Mapping[str, int], seed_sizes: Iterable[int]) -> int:
     """Return the size of the largest input to generate, as libFuzzer chooses it."""
     return flags.get("max_len") or min(max((USUAL_BYTES, *seed_sizes)), LARGEST_BYTES)
-
-
-def _holds_only_files(folder: pathlib.Path) -> bool:
-    return not any(entry.is_dir() for entry in folder.iterdir())
-
-
-def _is_hidden(path: pathlib.PurePath) -> bool:
-    names = (part for part in path.parts if part != "..")
-    return any(name.startswith(".") or name == "__MACOSX" for name in names)
-
-
-def _in_folder(folder: pathlib.Path, largest: int) -> Iterator[bytes]:
-    for name in files_below(top := str(folder)):
-        path = f"{top}/{name}"
-        if os.path.isfile(path) and "__MACOSX/" not in name:  # noqa: PTH113 - there may be many
-            try:
-                with open(path, "rb", buffering=0) as file:  # noqa: PTH123 - as above
-                    yield file.read(min(os.fstat(file.fileno()).st_size, largest))
-            except OSError as error:
-                raise FarmError(
-                    f"seed {path} cannot be read: {error.strerror}: fix or remove it"
-                ) from error
-
-
-def _in_zip(path: pathlib.Path, largest: int) -> Iterator[bytes]:
-    import zipfile
-    import zlib
-
-    try:
-        with zipfile.ZipFile(path) as archive:
-            for entry in archive.infolist():
-                if not entry.is_dir() and not _is_hidden(pathlib.PurePath(entry.filename)):
-                    with archive.open(entry) as file:
-                        yield file.read(largest)
-    except (OSError, EOFError, RuntimeError, zipfile.BadZipFile, zlib.error) as error:
-        raise FarmError(
-            f"{path} cannot be unpacked: {one_line(error)}: replace it with a valid zip file"
-        ) from error
 
 
 def _options(path: pathlib.Path) -> dict[str, str]:

@@ -259,7 +259,28 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 	}
 	if c.warmupRun() {
 		farmNext.Added[filepath.Base(farmWarming[0])] = added
+		c.farmHarvested(farmWarming[0], added, result.totalDuration)
 		farmWarming = farmWarming[1:]
+	}
+}
+
+// farmHarvestMs is the time that remains for the inputs from the project's tests, which come last.
+var farmHarvestMs, _ = strconv.ParseFloat(os.Getenv("FUZZFARM_HARVEST_MS"), 64)
+
+// farmHarvested drops such an input unless it adds coverage, and all others once their time is over.
+func (c *coordinator) farmHarvested(path string, added int, took time.Duration) {
+	if !strings.Contains(filepath.Base(path), "harvest-") {
+		return
+	}
+	if added <= 0 {
+		c.farmDrop(path)
+	}
+	if farmHarvestMs -= 1000 * took.Seconds(); farmHarvestMs < 0 {
+		for _, other := range farmWarming[1:] {
+			c.farmDrop(other)
+		}
+		c.inputQueue.clear()
+		c.warmupInputLeft = 1
 	}
 }
 

@@ -32,11 +32,11 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.schedule import Wishes
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
-from fuzzfarm.targets.frontends.pyfunction.seeds.mining import readme_of
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import own_time
+from fuzzfarm.targets.toolkit.harvest.files import text_in
+from fuzzfarm.targets.toolkit.harvest.mining import readme_of
 
 RECORDING: Final = "recording.jsonl"
 MEMORY_MIB: Final = 4096

@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Definition, Package
 from fuzzfarm.targets.support.source.scopes import Function, Scope
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 MOST_BYTES: Final = 3_000_000
 """The amount of source code that is searched. Modules near the top come first."""

@@ -12,7 +12,6 @@ import re
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.targets.discovery.own_code import names_target
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import locate
 from fuzzfarm.targets.frontends.pyfunction.suggesting import symbols
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.declarations import has_metadata
@@ -20,6 +19,7 @@ from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.roles import names_tool
 from fuzzfarm.targets.support.user_code import distribution_of, project_root
+from fuzzfarm.targets.toolkit.harvest.files import locate
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

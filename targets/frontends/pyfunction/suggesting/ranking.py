@@ -7,8 +7,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.discovery.project_functions import Entry
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
-from fuzzfarm.targets.frontends.pyfunction.seeds.mining import MOST_READ, readme_of
 from fuzzfarm.targets.frontends.pyfunction.suggesting import candidates, oracles, packages, scores
 from fuzzfarm.targets.frontends.pyfunction.suggesting.calls import FILE_NAME, CallGraph, Hazard
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import Candidate
@@ -16,6 +14,8 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source, na
 from fuzzfarm.targets.frontends.pyfunction.suggesting.scores import Clue, Mentions
 from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Package
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.harvest import files
+from fuzzfarm.targets.toolkit.harvest.mining import MOST_READ, readme_of
 
 LEAST_POINTS: Final = 4.0
 """The score below which a callable is not suggested."""

@@ -13,7 +13,6 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
 from fuzzfarm.targets.frontends.pyfunction.suggesting.clues import Clues, is_stub
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
@@ -23,6 +22,7 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Package
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.source.scopes import Scope
+from fuzzfarm.targets.toolkit.harvest import files
 
 MOST_BYTES: Final = 4_000_000
 """The amount of source code that is searched. The likeliest modules come first."""

@@ -8,10 +8,10 @@ import pathlib
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.support.source.scopes import Function, Scope
 from fuzzfarm.targets.support.source.symbols import Symbols, Value
 from fuzzfarm.targets.support.source.trees import last_name, parsed
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 MOST_BYTES: Final = 400_000
 """The size above which a module is assumed to hold tables rather than code."""

@@ -16,8 +16,8 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.discovery import pytest_settings
 from fuzzfarm.targets.frontends.pyfunction import django_settings
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.support import bounded_files
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 _MAKEFILES: Final = ("Makefile", "makefile", "GNUmakefile")
 FILES: Final = (*pytest_settings.FILES, "tox.toml", *_MAKEFILES)

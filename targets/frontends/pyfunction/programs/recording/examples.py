@@ -15,8 +15,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
-from fuzzfarm.targets.frontends.pyfunction.seeds.literals import code_blocks
 from fuzzfarm.targets.support.processes import own_time
+from fuzzfarm.targets.toolkit.harvest.python_literals import code_blocks
 
 STATEMENT_S: Final = 0.5
 """The time after which one statement is interrupted."""

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Step
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 

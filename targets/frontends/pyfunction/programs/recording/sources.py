@@ -12,13 +12,12 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import commands, stored
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.harvest import files
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 
@@ -48,7 +47,7 @@ def of(subject: Subject, version: str | None) -> tuple[str, dict[str, Any]] | No
             task["root"] = str(root)
     elif location and found.tests:
         task |= {"root": str(location.parent), "installed": str(location)}
-    state = seeds.state_of(paths), settings.test_command
+    state = files.state_of(paths), settings.test_command
     key = (stored.FORMAT, settings.own, version, settings.record_seconds, state)
     return hashlib.sha256(ascii(key).encode()).hexdigest()[:16], task
 

@@ -25,8 +25,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.schedule import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pytest import plugin_options
+from fuzzfarm.targets.toolkit.harvest.files import text_in
 
 MOST_ERRORS: Final = 3
 """The number of different errors of test files that get a warning each."""

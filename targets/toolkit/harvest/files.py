@@ -1,13 +1,15 @@
-"""Finds the source files, tests, documents and data files of a package, without importing it."""
+"""Finds the source files, tests, documents and data files of a package or a project."""
 
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import importlib.machinery
 import importlib.util
 import itertools
 import os
 import pathlib
+import re
 import sysconfig
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -15,16 +17,34 @@ from typing import Final
 from fuzzfarm.targets.support import bounded_files, deadlines, git
 from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.package_files import Package
-from fuzzfarm.targets.support.inventory.roles import suggests_tests
+from fuzzfarm.targets.support.inventory.roles import names_copy, suggests_tests
 from fuzzfarm.targets.support.text_encoding import text_of
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
+from fuzzfarm.targets.toolkit.harvest.other_literals import LEXERS
 
 MOST_FILES: Final = 20_000
 """The number of files at which the search below one folder stops."""
+MOST_IN_FOLDER: Final = 2_000
+"""The number of files that are taken from one folder, so that others get their turn."""
 GIT_LIMIT_S: Final = deadlines.scaled(10.0)
 _DOCS: Final = (("doc",), ("docs",))
 _DOCUMENTS: Final = (".md", ".rst", ".txt", "")
 _NO_DATA: Final = (".py", ".pyi", ".pyc", ".pyx", ".so", ".pyd", ".sh", ".log", ".lock", ".typed")
+_NO_INPUTS: Final = re.compile(
+    r"(?i)(?:readme|licen[cs]e|copying|makefile|cmakelists)(?:\..*)?|cargo\.toml|go\.(?:mod|sum)"
+    r"|package(?:-lock)?\.json|.*\.(?:o|a|dict|options)"
+)
+_DATA_FOLDER: Final = re.compile(
+    r"(?i)(?:data|fixtures?|cases|corpus|corpora|seeds|inputs)_*(?:/|$)"
+)
+"""The end of a folder's name. Source code in such a folder is the input of a parser."""
+_MORE_TESTS: Final = re.compile(
+    r"(?i)(?:^|/)(?:__\w+s__|specs?|test-[\w-]+|[\w-]+-tests?|[\w-]*(?:corpus|corpora|seeds))/"
+)
+"""Further folders with tests or their inputs."""
+_TEST_SOURCE: Final = re.compile(r"^test|(?:[._-](?:unit)?(?:tests?|spec)|Tests?)\.\w+$")
+_listings: dict[pathlib.Path, tuple[list[pathlib.Path], list[pathlib.Path], str]] = {}
+"""For each folder that was listed, its files, the watched paths and their state."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -38,6 +58,9 @@ class Files:
     """The files in folders of tests or examples that are not code."""
     scripts: list[pathlib.Path]
     """The other Python files of the project, among which a test command may find further tests."""
+    other_tests: list[pathlib.Path]
+    """The tests in other languages."""
+    other_code: list[pathlib.Path]
     watched: list[pathlib.Path]
     """The folders and ignore files that determine which files are listed."""
 
@@ -64,9 +87,19 @@ def locate(module: str, folders: Sequence[str] = ()) -> pathlib.Path | None:
     return pathlib.Path(found.origin).absolute() if found.origin and found.has_location else None
 
 
-def of_packages(locations: Iterable[pathlib.Path]) -> Files:
-    """Return the files of top-level modules, and the tests and documents of their checkouts."""
-    found = Files([], [], [], [], [], [])
+def of_packages(locations: Iterable[pathlib.Path], project: str = "", near: str = "") -> Files:
+    """Return the files of top-level modules, and the tests and documents of their checkouts.
+
+    Add the tests of a further `project`. If it is too large, those `near` a path are among them.
+    """
+    found = Files([], [], [], [], [], [], [], [])
+    if project:
+        root, inner = pathlib.Path(project), pathlib.Path(near)
+        inner = inner if inner.is_dir() else inner.parent.parent
+        paths = listed(root, found.watched)
+        if len(paths) > MOST_FILES // 2 and root in inner.parents:
+            paths = [*paths, *listed(inner, found.watched)]
+        _add(found, paths, root, None)
     for location in locations:
         checkout = checkout_of(location)
         if checkout is None or not location.is_relative_to(checkout):
@@ -75,7 +108,7 @@ def of_packages(locations: Iterable[pathlib.Path]) -> Files:
             _add(found, listed(checkout, found.watched), checkout, location)
         elif location.parent == _standard_library():
             tests = location.parent / "test" / f"test_{location.stem}"
-            paths = (tests, tests.with_suffix(".py"))
+            paths = [tests, tests.with_suffix(".py")]
             inside = (file for path in paths for file in _walk(path, found.watched))
             _add(found, inside, location.parent, location)
     for field in dataclasses.fields(found):
@@ -89,15 +122,30 @@ def listed(root: pathlib.Path, watched: list[pathlib.Path]) -> list[pathlib.Path
 
     Add the paths on which the result depends to `watched`.
     """
-    visible = _known_to_git(root)
-    seen: list[pathlib.Path] = []
-    files = list(_walk(root, seen, visible))
-    rules = [file for it in (*root.parents, *seen) if (file := it / ".gitignore").is_file()]
-    watched += (*seen, *rules, root / ".git" / "info" / "exclude")
-    if visible is not None:
-        return files
-    ignored = git.ignore_pattern(map(text_in, rules))
-    return [file for file in files if not ignored.match(f"/{file.relative_to(root)}")]
+    files, paths, state = _listings.get(root, ([], [], ""))
+    if state != state_of(paths):
+        visible, paths = _known_to_git(root), []
+        files = list(_walk(root, paths, visible))
+        rules = [file for it in (*root.parents, *paths) if (file := it / ".gitignore").is_file()]
+        paths += (*rules, root / ".git" / "info" / "exclude")
+        if visible is None:
+            ignored = git.ignore_pattern(map(text_in, rules))
+            files = [file for file in files if not ignored.match(f"/{file.relative_to(root)}")]
+        _listings[root] = (files, paths, state_of(paths))
+    watched += paths
+    return list(files)
+
+
+def state_of(paths: Iterable[str | pathlib.Path]) -> str:
+    """Return a digest of the sizes and modification times of files and folders."""
+    digest = hashlib.sha256()
+    for path in paths:
+        try:
+            status = os.stat(path)  # noqa: PTH116 - pathlib would triple the time of a warm start
+            digest.update(b"%d %d," % (status.st_mtime_ns, status.st_size))
+        except OSError:
+            digest.update(b"missing,")
+    return digest.hexdigest()
 
 
 def text_in(file: pathlib.Path) -> str:
@@ -109,21 +157,32 @@ def text_in(file: pathlib.Path) -> str:
 
 
 def _add(
-    found: Files, files: Iterable[pathlib.Path], root: pathlib.Path, package: pathlib.Path
+    found: Files, files: Iterable[pathlib.Path], root: pathlib.Path, package: pathlib.Path | None
 ) -> None:
-    own = Package(package.stem, package)
+    own = package and Package(package.stem, package)
     for file in files:
-        is_inside = file.is_relative_to(package)
+        is_inside = package is not None and f"{file}/".startswith(f"{package}/")
         # A package may itself be named `examples`, or lie in such a folder.
-        relative = file.relative_to(package if is_inside else root)
+        relative = pathlib.PurePath(str(file)[len(str(package if is_inside else root)) + 1 :])
         is_readme = file.name.upper().startswith("README")
         has_examples = suggests_tests(relative)
-        if file.suffix == ".py" and has_examples and not (is_inside and own.entry(file).is_library):
-            found.tests.append(file)
-        elif file.suffix in (".py", ".pyi"):
-            (found.code if is_inside else found.scripts).append(file)
+        if file.suffix in (".py", ".pyi"):
+            is_test = file.suffix == ".py" and has_examples
+            if is_test and not (is_inside and own and own.entry(file).is_library):
+                found.tests.append(file)
+            else:
+                (found.code if is_inside else found.scripts).append(file)
+            continue
+        has_examples = has_examples or bool(_MORE_TESTS.search(str(relative)))
+        if any(map(names_copy, relative.parts[:-1])):
+            continue
+        is_input = has_examples and _DATA_FOLDER.search(str(relative.parent))
+        if file.suffix in LEXERS and not is_input:
+            is_test = has_examples or bool(_TEST_SOURCE.search(file.name))
+            (found.other_tests if is_test else found.other_code).append(file)
         elif has_examples and not is_readme:
-            found.data.extend([] if file.suffix in _NO_DATA else [file])
+            if file.suffix not in _NO_DATA and not _NO_INPUTS.fullmatch(file.name):
+                found.data.append(file)
         elif file.suffix in _DOCUMENTS and (is_readme or relative.parts[:1] in _DOCS):
             found.documents.append(file)
 
@@ -175,7 +234,9 @@ def _walk(
         except OSError:
             continue
         watched.append(folder)
-        for entry in entries:
+        for number, entry in enumerate(entries):
+            if number >= MOST_IN_FOLDER and not entry.is_dir():
+                continue
             count += 1
             if count > MOST_FILES:
                 return

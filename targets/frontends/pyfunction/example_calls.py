@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
-from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support.source.locating import Module
 from fuzzfarm.targets.support.source.trees import parsed
+from fuzzfarm.targets.toolkit.harvest import files
 
 MOST_FILES: Final = 12
 _CONTAINERS: Final = (ast.Dict, ast.List, ast.Tuple, ast.Set, ast.ListComp, ast.DictComp)
