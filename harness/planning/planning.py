@@ -146,6 +146,8 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         seed_settings.require_folders(job.selected)
     if not for_nodes:  # each node does this for itself
         jobs = _for_this_machine(jobs, request, warn, is_replay=arguments.runs == 0)
+        if arguments.runs != 0:
+            _harvest(jobs)
         if arguments.runs:
             executions = _with_whole_corpus(arguments.runs, home, jobs, seeds)
 
@@ -277,6 +279,13 @@ def with_recordings(jobs: list[Job], warn: Callable[[str], object]) -> list[Job]
     from fuzzfarm.harness.jobs import recordings  # most runs do without it
 
     return recordings.applied(jobs, warn)
+
+
+@progress.phase("reading the tests for seeds")
+def _harvest(jobs: Sequence[Job]) -> None:
+    """Fill the cache of each job's harvest, which would otherwise take time from its budget."""
+    for job in jobs:
+        _ = job.harvest
 
 
 def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]:

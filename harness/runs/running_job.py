@@ -58,10 +58,6 @@ MAX_STARTUP_CRASHES = 3
 MAX_STARTUP_KILLS = 30
 """The higher limit that applies if the worker was killed from outside, which is not its fault."""
 MAX_LOG_BYTES = 16 << 20
-HARVEST_S = 2.0
-"""The time for which the inputs in a project's tests may delay the search of a short run."""
-COUNTED_HARVEST_S = deadlines.scaled(30.0)
-"""The same with a number of executions. Only very slow code makes such a run depend on it."""
 START_LIMIT_S = deadlines.scaled(120.0)
 """The time that a worker has to import and instrument its subject, in wall-clock seconds."""
 
@@ -83,6 +79,7 @@ class RunningJob:
     load_s = 0.0
     """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
     harvest: tuple[str, ...] = ()
+    harvest_s = 0.0
     """See `Spec`."""
     owes_seeds = False
     """Whether some seeds are the project's own, so that the job is tested only after all."""
@@ -201,7 +198,7 @@ class RunningJob:
             is_changed=is_changed and self.start_s is None,
             seeds=(str(self.seeds_folder),),
             harvest=self.harvest,
-            harvest_s=self._harvest_s(),
+            harvest_s=self.harvest_s,
             inputs=self._due_large_seeds(),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
@@ -230,11 +227,6 @@ class RunningJob:
         self._continues = False
         begin = fork_servers.begin(job, spec.test_files)
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
-
-    def _harvest_s(self) -> float:
-        if self._options.executions is not None:
-            return min(COUNTED_HARVEST_S, self._options.budget_s / 4)
-        return max(self.load_s, min(HARVEST_S, self._options.budget_s / 4))
 
     def _due_large_seeds(self) -> tuple[str, ...]:
         is_first = self._earlier_executions == self.totals.repeated

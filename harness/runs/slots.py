@@ -27,6 +27,7 @@ from fuzzfarm.harness.runs.shared_budget import SharedBudget
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers import scheduler
 from fuzzfarm.harness.workers.scheduler import SLICE_S
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.toolkit import front_ends
 
 LIGHT = 8
@@ -35,6 +36,8 @@ USEFUL_S = 0.5
 """The minimum fuzzing time, in seconds, for which it is worth starting a job."""
 LONGEST_NAME = 240
 """The length at which the name of a job's folder is cut. File systems allow 255 bytes."""
+HARVEST_SHARE, HARVEST_S = 0.25, deadlines.scaled(30.0)
+"""The part of a job's time, and the seconds, for which the project's test inputs may delay it."""
 EXAMPLES_SHARE = 0.5
 """The share of the budget after which fixed examples have no priority."""
 MARGIN = 1.5
@@ -287,6 +290,7 @@ class Slots:
         files = sorted(map(str, folder.iterdir()))
         # They run in addition to a number of executions, and at most double it.
         running.harvest = tuple(files[: self._options.executions])
+        running.harvest_s = min(HARVEST_SHARE * self.equal_share_s, HARVEST_S)
         subject = (job.selected.found.name, job.selected.subject_name)
         if subject not in self._announced:
             self._announced.add(subject)

@@ -20,7 +20,7 @@ MOST_SEED_BYTES: Final = 256 << 20
 """The limit for all seeds of a target together, which also bounds what an archive unpacks to."""
 SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
 """The folders that hold one folder of seeds for each fuzz target."""
-_SHARED: Final = (*SEED_PARENTS, "in")
+_SHARED: Final = (*SEED_PARENTS, "in", "inputs")
 _OWN: Final = (
     "{}_seed_corpus.zip", "{}_seed_corpus", "{}_corpus.zip", "{}_corpus", "{}_seeds", "corpus_{}",
     *(f"{parent}/{{}}" for parent in _SHARED),

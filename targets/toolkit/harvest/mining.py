@@ -31,6 +31,9 @@ MOST_READ: Final = 600
 """The number of files of each kind that are searched for the function's name."""
 MOST_PARSED_BYTES: Final = 500_000
 """The amount of text of each kind that is parsed. It takes up to half a second."""
+MOST_LEXED_BYTES: Final = 300_000
+"""The same for tests in other languages. One file gets at most a third of it."""
+_WORDS: Final = re.compile(rb"[A-Za-z_ ]+")
 _HARNESS: Final = re.compile(r"LLVMFuzzerTestOneInput|fuzz_target!|atheris\.Setup")
 _RUST_TESTS: Final = re.compile(r"#\[cfg\(.*\btest\b.*\]\s*(?:pub )?mod \w+ *\{|#\[[\w:]*test\b")
 
@@ -69,8 +72,8 @@ class Miner:
         for rank, quota in QUOTAS.items():
             order = [*ranked[rank]]
             if rank is not Rank.FILE:
-                # The hash spreads the choice over all tests. Plain words are mostly options.
-                order.sort(key=lambda it: (it.isalpha(), _hash(it)))
+                # The hash spreads the choice over all tests. Plain words are mostly names.
+                order.sort(key=lambda it: (bool(_WORDS.fullmatch(it)), _hash(it)))
             first += order[: quota * self.scale]
             rest += order[quota * self.scale :]
         harmless = (data for data in dict.fromkeys(first + rest) if not kind_in(data, wary=True))
@@ -116,7 +119,7 @@ class Miner:
                 yield text
 
     def _in_other_languages(self) -> Found:
-        left = MOST_PARSED_BYTES
+        left = MOST_LEXED_BYTES
         rust = {file for file in self.files.other_code if file.suffix == ".rs"}
         for file in self._readable([*self.files.other_tests, *sorted(rust)], 4 * MOST_PARSED_BYTES):
             text = text_in(file)
@@ -124,7 +127,7 @@ class Miner:
                 start = _RUST_TESTS.search(text)
                 text = text[start.start() :] if start else ""
             if text and not _HARNESS.search(text):
-                text = text[: min(left, MOST_PARSED_BYTES // 3)]
+                text = text[: min(left, MOST_LEXED_BYTES // 3)]
                 left -= len(text)
                 rank = Rank.NEARBY if self._closeness(file)[0] else Rank.OTHER
                 yield from ((rank, data) for data in other_literals.in_source(text, file.suffix))

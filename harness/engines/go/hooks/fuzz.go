@@ -267,8 +267,16 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 // farmHarvestMs is the time that remains for the inputs from the project's tests, which come last.
 var farmHarvestMs, _ = strconv.ParseFloat(os.Getenv("FUZZFARM_HARVEST_MS"), 64)
 
+// farmWarmed is the time of the latest result for an initial input.
+var farmWarmed time.Time
+
 // farmHarvested drops such an input unless it adds coverage, and all others once their time is over.
 func (c *coordinator) farmHarvested(path string, added int, took time.Duration) {
+	// A run costs more than the test's own time, but a longer gap is a pause of the whole job.
+	if gap := time.Since(farmWarmed); gap < took+100*time.Millisecond {
+		took = gap
+	}
+	farmWarmed = time.Now()
 	if !strings.Contains(filepath.Base(path), "harvest-") {
 		return
 	}
