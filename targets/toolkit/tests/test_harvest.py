@@ -1,4 +1,4 @@
-"""Seeds for a function come from its package's tests, examples and data files."""
+"""Seeds come from a project's corpus folders, tests, examples and data files."""
 
 import pathlib
 import subprocess
@@ -6,13 +6,16 @@ import sys
 
 import pytest
 
+from fuzzfarm.targets.frontends.libfuzzer.describing import describe
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit import harvest
-from fuzzfarm.targets.toolkit.harvest import mining
+from fuzzfarm.targets.toolkit.binaries import companions
+from fuzzfarm.targets.toolkit.harvest import mining, other_literals
 from fuzzfarm.targets.toolkit.harvest.files import locate
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
+ENTRY = "int LLVMFuzzerTestOneInput(const char *data, long size) {}"
 LIBRARY = '''
 raise SystemExit("the package must not be imported")
 
@@ -152,3 +155,79 @@ def test_the_projects_version_of_a_library_wins_over_an_imported_one(tmp_path, m
     monkeypatch.syspath_prepend(tmp_path)
     assert "pluggy" in sys.modules
     assert locate("pluggy") == tmp_path / "pluggy"
+
+
+@pytest.mark.parametrize(
+    ("suffix", "code", "expected"),
+    [
+        (".rs", r'f("a\n\u{e9}", b"\xff\0");', ["a\né".encode(), b"\xff\0"]),
+        (".rs", 'f(r#"say "\\n""#); g(br"\\d");', [b'say "\\n"', b"\\d"]),
+        (".rs", "fn f<'a>(x: &'a str) { g('\"'); h(\"one \\\n    two\"); }", [b"one two"]),
+        (".rs", '/// "doc"\nlet m = [0x00u8, 0x61, // magic\n 0x73, 109];', [b"\0asm"]),
+        (".rs", 'let password: &str = "hunter22"; let sizes = [1, 2, 3, 4, 5];', []),
+        (".go", 'import (\n\t"os"\n)\nvar a = `x\\n` + "\\101"', [b"x\\nA"]),
+        (".go", 'func FuzzA(f *testing.F) {\n\tf.Add("own")\n}\nvar b = "b"', [b"b"]),
+        (".go", 'func f() { t.Errorf("got %v", g("in")); apiKey := "k" }', [b"in"]),
+        (".c", '#include "a.h"\n/* "no" */ f("a" "\\x62"\n  "c", \'"\');', [b"abc"]),
+        (".cc", 'f(R"x(a\\")b)x"); g(u8"c");', [b'a\\")b', b"c"]),
+        (".js", "import a from 'a'; it('x', () => f(/\"/, 'it\\'s')); g(`t\n`)", [b"it's", b"t\n"]),
+        (".ts", 'const o = { "secret": "s3cr3t", sql: "SELECT 1" };', [b"secret", b"SELECT 1"]),
+        (".c", 'f("never closed', []),
+    ],
+)
+def test_literals_in_other_languages(suffix, code, expected):
+    assert list(other_literals.in_source(code, suffix)) == expected
+
+
+def of_binary(root, name="build/fuzz_parse"):
+    write(root, {name: ""})
+    return describe(name)
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        (["fuzz/corpus/a"], ["fuzz/corpus"]),
+        (["fuzz/in/a", "fuzz/seeds/b"], ["fuzz/seeds", "fuzz/in"]),
+        (["fuzz/corpus/a", "fuzz/corpus/more/b"], ["fuzz/corpus"]),
+        (["fuzz/corpus/a", "fuzz/corpus/parse/b", "fuzz/corpus/print/c"], ["fuzz/corpus/parse"]),
+        (["fuzz/corpus/a", "fuzz/corpus/fuzz_print/b"], []),
+        (["fuzz/corpus/.keep", "fuzz/fuzz_print_corpus/b"], []),
+        (["fuzz/fuzz_parse_corpus/a", "fuzz/seeds/b"], ["fuzz/fuzz_parse_corpus"]),
+        (["fuzz/fuzz_parse_seed_corpus.zip"], ["fuzz/fuzz_parse_seed_corpus.zip"]),
+        (["corpus/fuzz_parse/a"], ["corpus/fuzz_parse"]),
+        (["build/corpus/a"], ["build/corpus"]),
+    ],
+)
+def test_folders_beside_a_binary_or_its_source(project, files, expected):
+    write(project, dict.fromkeys(("fuzz/fuzz_parse.c", "fuzz/fuzz_print.c"), ENTRY))
+    write(project, {".gitignore": "corpus\n", **dict.fromkeys(files, "seed")})
+    assert of_binary(project).described.settings["seeds"] == [str(project / it) for it in expected]
+
+
+def test_a_shared_folder_gives_no_credential_and_no_file_from_outside(project, capsys):
+    write(project, {"fuzz/fuzz_parse.c": ENTRY, "fuzz/corpus/a": "a", "fuzz/corpus/id_rsa": "key"})
+    write(project, {"inside": "b", "../outside/c": "c"})
+    (project / "fuzz/corpus/b").symlink_to("../../inside")
+    (project / "fuzz/corpus/c").symlink_to("../../../outside/c")
+    (project / "fuzz/seeds").symlink_to("../../outside")
+    assert list(companions.collect(of_binary(project))) == [b"a", b"b"]
+    assert capsys.readouterr().err.count("left out") == 2
+
+
+def test_a_binary_gets_the_tests_of_any_language_but_nothing_of_other_harnesses(project):
+    wanted = {
+        "src/lib.rs": 'const A: &str = "no";\n#[cfg(test)]\nmod tests { const B: &str = "yes 1"; }',
+        "lib_test.go": 'var a = "yes 2"',
+        "web/__tests__/a.js": "f('yes 3')",
+        "src/test_lib.c": 'char *a = "yes 4";',
+        "fuzz/testdata/a.bin": "yes 5",
+        "tests/fixtures/program.c": "yes 6",
+        "tests/corpus/shared": "yes 7",
+    }
+    unwanted = ["node_modules/a/test/a", "target/tests/a", "vendor/a/tests/a", "tests/Makefile"]
+    unwanted += ["tests/corpus/print/a", "testdata/fuzz/FuzzPrint/a", "tests/fuzz_print_corpus/a"]
+    write(project, {"Cargo.toml": "", "tests/test_it.py": "", **wanted})
+    write(project, {"tests/fuzz_print.c": f'{ENTRY} char *a = "no";', "src/a.c": 'char *a = "no";'})
+    write(project, dict.fromkeys(unwanted, "no"))
+    assert sorted(harvest.of(of_binary(project))) == [b"yes %d" % it for it in range(1, 8)]
