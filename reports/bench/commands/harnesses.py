@@ -59,6 +59,11 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
     help="Change nothing: the start-up of both tools is always left out of their CPU time.",
 )
 @click.option(
+    "--same-seeds",
+    is_flag=True,
+    help="Also give atheris the seeds that the farm finds in the tests of the package.",
+)
+@click.option(
     "--farm",
     "farms",
     type=pathlib.Path,
@@ -95,7 +100,7 @@ def command(folder: pathlib.Path, **options: Any) -> int:
       fuzz bench harnesses harnesses/              # use the usual sizes
       fuzz bench harnesses harnesses/ --seconds 5  # use a short time limit
 
-    Both tools get the same seeds, dictionary and options. atheris continues from a fork after each
+    Both get the harness's seeds, dictionary and options. atheris continues from a fork after each
     crash. One referee counts the branches of all corpora under plain Python, distinguishes the
     crashes by exception and line, and checks the reports of slowness, hangs and leaks.
 
@@ -113,6 +118,7 @@ def command(folder: pathlib.Path, **options: Any) -> int:
         cache=options["cache"],
         python=platform.python_version(),
         atheris=_atheris_version(),
+        same_seeds=options["same_seeds"],
     )
     farms = variants.chosen(options["farms"], options["without"])
     tools = [ATHERIS, *(farm.name for farm in farms)]

@@ -33,6 +33,8 @@ class Settings:
     free_start: bool = True
     """Whether start-up is left out of the budget, which it always is in this method."""
     method: int = METHOD
+    same_seeds: bool = False
+    """Whether atheris also gets the seeds that the farm finds in the package's tests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
 import json
@@ -24,6 +25,7 @@ from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import with_options
+from fuzzfarm.targets.toolkit import harvest
 from fuzzfarm.targets.toolkit.binaries import companions
 
 REFEREE_S: Final = 300.0
@@ -67,7 +69,7 @@ def _measure(task: _Task) -> tuple[Run, Side]:
     (name, seed, _), settings, folder = task.run, task.settings, task.folder
     harness = pathlib.Path(settings.folder, name)
     try:
-        seeds, flags = _companions(harness, folder / "seeds")
+        seeds, flags = _companions(harness, folder / "seeds", harvests=settings.same_seeds)
     except FarmError as error:
         return task.run, Side(error=str(error))
     if (variant := task.variant) is None:
@@ -82,7 +84,7 @@ def _measure(task: _Task) -> tuple[Run, Side]:
 
 
 def _companions(
-    harness: pathlib.Path, folder: pathlib.Path
+    harness: pathlib.Path, folder: pathlib.Path, *, harvests: bool
 ) -> tuple[list[pathlib.Path], list[str]]:
     """Write a harness's seeds to `folder`, and return them with its flags for libFuzzer."""
     subject = describe(with_options(str(harness), {}))
@@ -90,8 +92,10 @@ def _companions(
     assert subject.inputs is not None, "a harness has its own inputs"
     flags = {**subject.described.settings["flags"], "dict": subject.inputs.dictionary}
     folder.mkdir(parents=True)
+    with contextlib.chdir(folder):  # the farm does not run in the user's project either
+        harvested = harvest.of(subject) if harvests else []
     seeds = []
-    for number, data in enumerate(companions.collect(subject)):
+    for number, data in enumerate((*companions.collect(subject), *harvested)):
         seeds.append(folder / str(number))
         seeds[-1].write_bytes(data)
     return seeds, [f"-{name}={value}" for name, value in flags.items() if value is not None]
