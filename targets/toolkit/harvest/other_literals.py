@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import re
+import time
 from collections.abc import Iterator
 from typing import Final
 
@@ -18,9 +19,11 @@ LEXERS: Final = {
     **{".rb": "ruby", ".swift": "swift", ".zig": "zig"},
 }
 """The name of Pygments's lexer for each suffix."""
+LIMIT_S: Final = 3.0
+"""The CPU time at which the rest of a file is left out. Only malformed code takes that long."""
 _LITERAL: Final = re.compile(
     rb'''(?s)r(\#*)"(?P<rust>.*?)"\1|R"([^(]*)\((?P<cpp>.*?)\)\3"'''
-    rb'''|("""|["'`])(?P<quoted>(?:[^\\]|\\.)*?)\5'''
+    rb'''|(?<!\\)("""|["'`])(?P<quoted>(?:[^\\]|\\.)*?)\5'''
 )
 _ESCAPE: Final = re.compile(
     rb"(?s)\\(?:x(?P<hex>[0-9a-fA-F]{1,2})|(?P<octal>[0-3][0-7]{2}|[0-7]{1,2})|\r?\n\s*"
@@ -35,7 +38,7 @@ _NO_INPUT: Final = re.compile(
 _NAME: Final = re.compile(r"""(\w+)["'\]]*\s*(?::[ \w&']*|string\s*)?[:=,]+\s*$""")
 """The name of the variable, field or key that the next literal is the value of."""
 _GO_PLUMBING: Final = re.compile(r"(?ms)^import \(.*?\)|^func Fuzz(?:[^\n]*\}$|.*?^\})")
-_LONG_RUN: Final = re.compile(r"""(?:\w+[\s*&]+){100,}+|\w{200,}+(?=[\s(])|\s{500,}+""")
+_LONG_RUN: Final = re.compile(r"\b(?:\w++[\s*&]++){100,}+|\b\w{200,}+(?=[\s(])|\s{500,}+")
 """Texts on which the lexers for C and JavaScript take quadratic time."""
 
 
@@ -68,7 +71,10 @@ def _tokens(text: str, suffix: str) -> Iterator[tuple[str, int, str]]:
     from pygments.lexers import get_lexer_by_name  # only a harvest that is not cached needs it
     from pygments.token import Comment, Number, String
 
+    until_s = time.process_time() + LIMIT_S
     for start, kind, word in get_lexer_by_name(LEXERS[suffix]).get_tokens_unprocessed(text):
+        if word == "/" and time.process_time() > until_s:  # a comment that is never closed
+            return
         if kind in String and kind not in (String.Doc, String.Char, String.Regex):
             yield "string", start, word
         elif kind in Number or word == ",":
