@@ -73,7 +73,8 @@ def _tokens(text: str, suffix: str) -> Iterator[tuple[str, int, str]]:
 
     until_s = time.process_time() + LIMIT_S
     for start, kind, word in get_lexer_by_name(LEXERS[suffix]).get_tokens_unprocessed(text):
-        if word == "/" and time.process_time() > until_s:  # a comment that is never closed
+        # Lexers take quadratic time on a comment or a string that is never closed.
+        if word in ("/", '"', "'") and time.process_time() > until_s:
             return
         if kind in String and kind not in (String.Doc, String.Char, String.Regex):
             yield "string", start, word

@@ -173,7 +173,7 @@ def test_the_projects_version_of_a_library_wins_over_an_imported_one(tmp_path, m
         (".js", "import a from 'a'; it('x', () => f(/\"/, 'it\\'s')); g(`t\n`)", [b"it's", b"t\n"]),
         (".ts", 'const o = { "secret": "s3cr3t", sql: "SELECT 1" };', [b"secret", b"SELECT 1"]),
         (".c", 'f("never closed', []),
-        pytest.param(".js", 'f("' + '\\"' * 50_000, [], id="escapes without an end"),
+        pytest.param(".c", 'f("' + '\\"' * 50_000, [], id="escapes without an end"),
         pytest.param(".c", f'f("{"a" * 50_000}");', [b"a" * 50_000], id="a long word"),
     ],
 )
