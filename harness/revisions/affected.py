@@ -74,8 +74,7 @@ class Changed:
 def name_of(selected: Selected) -> str:
     """Return the name to report for a selection: its target, tests, harness or function."""
     if selected.subject.described is not None:
-        name, options = split_options(spelled(selected.subject_name).argument)
-        return ":".join((name, *options.get("bin", ()), *options.get("func", ())))
+        return seed_settings.code_name(selected)
     if engine_of(selected.check).capabilities.tests_project:
         return spelled(selected.subject_name).argument
     return selected.found.name

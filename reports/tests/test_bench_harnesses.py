@@ -18,6 +18,7 @@ from fuzzfarm.reports.bench.harnesses import (
     results,
     summary,
     table,
+    trials,
     variants,
 )
 from fuzzfarm.reports.bench.harnesses.results import (
@@ -301,3 +302,21 @@ def test_the_command_compares_both_tools_and_resumes(tmp_path: Path) -> None:
     assert rerun["farm"] != trial["farm"]
     assert 0 < rerun["farm"]["supervisor_s"] < 4
     assert list(rerun["variants"]) == ["farm-without-sizes"]
+
+
+def test_the_same_seeds_include_those_in_the_tests_of_the_package(tmp_path, monkeypatch):
+    files = {
+        "source/pyproject.toml": "",
+        "source/seeded_lib/__init__.py": "def parse(data): ...",
+        "source/tests/test_it.py": "import seeded_lib\nseeded_lib.parse('from a test')",
+        "fuzz/fuzz_it.py": "import atheris, seeded_lib\natheris.Setup([], seeded_lib.parse)",
+        "fuzz/corpus/own": "own",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    monkeypatch.syspath_prepend(tmp_path / "source")
+    for harvests, expected in ((False, [b"own"]), (True, [b"own", b"from a test"])):
+        folder = tmp_path / f"seeds-{harvests}"
+        seeds, _ = trials._companions(tmp_path / "fuzz/fuzz_it.py", folder, harvests=harvests)
+        assert [path.read_bytes() for path in seeds] == expected

@@ -50,7 +50,11 @@ def require_folders(selected: Selected) -> None:
 
 def name_of(selected: Selected) -> str:
     """Return the key that stands for a selection's harness, function or target."""
-    if not (selected.is_users and selected.subject.described):
-        return selected.found.name
+    is_named = selected.is_users and selected.subject.described is not None
+    return code_name(selected) if is_named else selected.found.name
+
+
+def code_name(selected: Selected) -> str:
+    """Return the name of a described subject, without its options."""
     name, options = split_options(spelled(selected.subject_name).argument)
     return ":".join((name, *options.get("bin", ()), *options.get("func", ())))
