@@ -12,14 +12,11 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.spelling import did_you_mean
-from fuzzfarm.targets.toolkit import dictionaries, mutator_errors
+from fuzzfarm.targets.toolkit import dictionaries
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.grammar import Grammar
-
-GENERATED: Final = 2000
-"""The number of inputs that a grammar generates for a fuzzer which cannot call it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -41,6 +38,16 @@ class Format:
     def loaded(self) -> Grammar:
         """Import the grammar and return it."""
         return _grammar(self.grammar)
+
+    def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
+        """Return a mutation of a plain input, or a new input if `data` is empty."""
+        from fuzzfarm.targets.toolkit import drawing  # most commands only need the names
+
+        if self.mutates and data:
+            made = self.loaded().mutate(data, max_size, rng)
+        else:
+            made = self.loaded().build(drawing.from_random(rng))
+        return self.plain(made)[:max_size]
 
     def seed_inputs(self) -> Iterator[bytes]:
         """Yield the seeds."""
@@ -152,23 +159,3 @@ def words_of(name: str) -> list[bytes]:
     """Return the words in the dictionary of a format. An empty name has none."""
     path = FORMATS[name].dictionary_path() if name else None
     return dictionaries.read(pathlib.Path(path)) if path else []
-
-
-@functools.cache
-def samples(name: str, max_size_bytes: int) -> tuple[bytes, ...]:
-    """Return the seeds of a format and inputs from its grammar, without those that are too long.
-
-    They are the same in every run. Fuzzers do not copy seeds to the corpus, so other samples would
-    lose the coverage that these have reached.
-    """
-    from fuzzfarm.targets.toolkit import drawing  # most commands only need the names
-
-    form = FORMATS[name]
-    rng = random.Random(0)
-
-    def generate() -> bytes:
-        return form.plain(form.loaded().build(drawing.from_random(rng)))
-
-    made = (mutator_errors.or_parent(generate, b"") for _ in range(GENERATED))
-    unique = dict.fromkeys((*form.seed_inputs(), *made))
-    return tuple(data for data in unique if 0 < len(data) <= max_size_bytes)

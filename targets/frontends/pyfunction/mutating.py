@@ -41,15 +41,8 @@ def fields_of(data: bytes, plan: Plan) -> list[Field]:
 
 def of_format(name: str, data: bytes, max_size: int, rng: random.Random) -> bytes:
     """Return the input with a main argument from the grammar of a format."""
-    form, (main, marker, rest) = FORMATS[name], data.partition(FIELD)
-    grammar = form.loaded()
-    is_changed = form.mutates and main
-    made = (
-        grammar.mutate(main, max_size, rng)
-        if is_changed
-        else grammar.build(drawing.from_random(rng))
-    )
-    return (form.plain(made) + marker + rest)[:max_size]
+    main, marker, rest = data.partition(FIELD)
+    return (FORMATS[name].mutate(main, max_size, rng) + marker + rest)[:max_size]
 
 
 def _with(parts: Sequence[bytes], index: int, content: bytes) -> bytes:

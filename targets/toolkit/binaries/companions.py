@@ -150,8 +150,10 @@ def format_samples(subject: Subject) -> Iterator[bytes]:
     flags = settings.flags or {}
     if settings.format:
         # A longer sample would raise the length of all inputs, which slows the search down.
-        samples = formats.samples(settings.format, flags.get("max_len") or USUAL_BYTES)
-        yield from (data for data in samples if data.isascii() or not flags.get("only_ascii"))
+        longest = flags.get("max_len") or USUAL_BYTES
+        samples = formats.FORMATS[settings.format].seed_inputs()
+        short = (data for data in samples if 0 < len(data) <= longest)
+        yield from (data for data in short if data.isascii() or not flags.get("only_ascii"))
 
 
 def own_seeds(subject: Subject) -> Iterator[bytes]:
