@@ -15,9 +15,10 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 from fuzzfarm.harness.workers.instrumentation.coverage import Counters
 from fuzzfarm.targets.support.libraries import atheris_internals
-from fuzzfarm.targets.toolkit import dictionaries, vocabulary
+from fuzzfarm.targets.toolkit import dictionaries, formats, mutator_errors, vocabulary
 from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.generation.fields import Split
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.references import load
@@ -87,8 +88,11 @@ class SearchSettings:
         # Without a clock, nothing would keep a large input from looking like a hang.
         is_limited = spec.deterministic or bool(self._flags.get("max_len"))
         grows = not (is_limited or search.subject.is_ascii or 0 <= spec.executions < SHORT_RUN)
+        grammar = loaded.mutate
+        if self._harness and (name := CommonSettings.of_subject(loaded.subject).format):
+            grammar = mutator_errors.forgiving(formats.FORMATS[name].mutate)
         # A server runs too few inputs per second to wait for longer ones.
-        len_control = LEN_CONTROL if loaded.mutate is None and server is None else 0
+        len_control = LEN_CONTROL if grammar is None and server is None else 0
         return Setup(
             bytewise=libfuzzer_host.mutations()
             if sys_monitoring.has_atheris()
@@ -98,7 +102,7 @@ class SearchSettings:
             dictionary=self._entries,
             len_control=self._flags.get("len_control", len_control),
             depth=max(self._flags.get("mutate_depth", 5), 1),
-            grammar=loaded.mutate,
+            grammar=grammar,
             trusts_grammar=self._check.rarely_blurred,
             harness=self._harness,
             report_operands=atheris_internals.report_comparison,

@@ -12,13 +12,17 @@ import enum
 import hashlib
 import pathlib
 import random
-import string
 from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.byte_mutation.pool import FRESH, Entry, Pool
 from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
-from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler
+from fuzzfarm.harness.engines.byte_mutation.scheduler import (
+    NEW_BRANCH,
+    NEW_COUNT,
+    NEW_CRASH,
+    Scheduler,
+)
 from fuzzfarm.harness.engines.byte_mutation.stored_inputs import StoredInputs
 from fuzzfarm.harness.workers.instrumentation.coverage import (
     LEAST_COUNTED,
@@ -28,6 +32,7 @@ from fuzzfarm.harness.workers.instrumentation.coverage import (
 )
 from fuzzfarm.targets.support.effort import Account, clock
 from fuzzfarm.targets.toolkit import mutator_errors
+from fuzzfarm.targets.toolkit.binaries.companions import PRINTABLE
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
 Mutation = Callable[[bytes, int], bytes]
@@ -45,19 +50,12 @@ EXECUTION_S: Final = 2e-5
 """The counted work of an execution, before its branches and bytes."""
 BRANCH_S = 2e-7
 BYTE_S = 4e-8
-NEW_BRANCH = 1.0
-NEW_COUNT = 0.02
-NEW_CRASH = 3.0
-"""The value of each kind of find for the scheduler."""
 QUIET_S = 0.3
 QUIET_SHARE = 0.1
 PATIENT_S = 20.0
 """The search has slowed down if the latest `QUIET_S`, and that share of all effort, brought no new
 branch, and in any case after `PATIENT_S`.
 """
-_ASCII: Final = bytes(code if chr(code) in string.printable else ord(" ") for code in range(128))
-_PRINTABLE: Final = _ASCII * 2
-"""The translation of libFuzzer's `-only_ascii`: it drops the top bit, and blanks control codes."""
 
 
 class ExecutionOutcome(enum.Enum):
@@ -274,13 +272,13 @@ class Search:
 
     def _putter(self, field: Field) -> Callable[[bytes], bytes] | None:
         if self.subject.is_ascii:
-            return lambda content: field.put(content).translate(_PRINTABLE)
+            return lambda content: field.put(content).translate(PRINTABLE)
         return None if field.put is bytes else field.put
 
     def attempt(self, data: bytes, *, counts: bool = False) -> ExecutionOutcome | None:
         """Execute one input, and keep it if it is new. With `counts`, the counters then have it."""
         if self.subject.is_ascii:
-            data = data.translate(_PRINTABLE)
+            data = data.translate(PRINTABLE)
         if counts and not self._is_counting:
             self._is_counting = True
             self._switch()

@@ -9,6 +9,10 @@ from typing import Final
 
 from fuzzfarm.targets.support.effort import Account
 
+NEW_BRANCH: Final = 1.0
+NEW_COUNT: Final = 0.02
+NEW_CRASH: Final = 3.0
+"""The value of each kind of find."""
 FLOOR: Final = 0.01
 PRIOR_FINDS: Final = 1.5
 """The number of finds at the average rate that each strategy is assumed to have made.

@@ -111,10 +111,11 @@ def _mutations(search: Search, setup: Setup) -> Iterator[Strategy]:
     if setup.grammar is not None:
         own = TargetMutator(setup.grammar, setup.bytewise, rng)
         least = 0.6 if setup.trusts_grammar else 0.3
-        yield Strategy("grammar", _chains(search, own.mutate, 3, 1), 4, least)
-        yield Strategy("blurred grammar", _chains(search, own.blur, 2, 1), 3 * scale, 8 * floor)
-        yield Strategy("generation", _chains(search, own.generate, 1, 1), 1, 0.03)
-    elif setup.harness is not None and setup.harness.crossover is not None:
+        whole = 0 if setup.harness else 1  # a harness may read the text as one of several values
+        yield Strategy("grammar", _chains(search, own.mutate, 3, whole), 4, least)
+        yield Strategy("blurred grammar", _chains(search, own.blur, 2, whole), 3 * scale, 8 * floor)
+        yield Strategy("generation", _chains(search, own.generate, 1, whole), 1, 0.03)
+    if setup.harness is not None and setup.harness.crossover is not None:
         cross = HarnessMutator(search, setup.harness, setup.report_operands).cross
         yield Strategy("harness crossover", _chains(search, cross, 1, 1))
     words, recombiner = Words(rng, setup.own, setup.dictionary), Recombiner(rng, search.pool.texts)

@@ -20,6 +20,7 @@ from fuzzfarm.targets.support.user_code import corpus_name, portable
 from fuzzfarm.targets.toolkit.binaries import builds
 
 _HOOKS: Final = pathlib.Path(__file__).with_name("hooks")
+_FUZZ_HOOKS: Final = ("batch.go", "counters.go", "trim.go", "turns.go")
 _EDITS: Final = {
     "testing/fuzz.go": (
         ("f.inFuzzFn = true, true", "{}; farmBegin()"),
@@ -42,13 +43,13 @@ _EDITS: Final = {
     ),
     "internal/fuzz/worker.go": (
         ("type fuzzResponse struct {", "{} FarmHasAll bool"),
-        ("type fuzzArgs struct {", "{} FarmNeeds map[int]byte"),
+        ("type fuzzArgs struct {", "{} FarmNeeds map[int]byte; FarmIsFed bool"),
         ("10*time.Second", "farmDeadline({})"),
         ("canMinimize = false", "{}; resp.Err = farmDied(resp.Err)"),
         ("setWorkerComm(cmd, ", "farmStartWorker(cmd); {}"),
         (
             "args fuzzArgs) (resp fuzzResponse) {",
-            "{} farmBeginBatch(args); defer farmEndBatch(args, &resp);",
+            "{} farmBeginBatch(args); defer ws.farmEndBatch(args, &resp);",
         ),
         ("w.client.fuzz(ctx, input.entry, args)", "w.farmFuzz(ctx, input.entry, args)"),
         ("canMinimize:   canMinimize,\n\t\t\t}", "{}; w.farmCheck(&result)"),
@@ -170,7 +171,7 @@ def write_overlay(goroot: pathlib.Path, folder: pathlib.Path) -> pathlib.Path | 
         "testing/fuzzfarm.go": "testing.go",
         "testing/fuzzfarm_exit.go": "exit_hook.go" if has_exit_hooks else "no_exit_hook.go",
         "internal/fuzz/fuzzfarm.go": "fuzz.go",
-        **{f"internal/fuzz/fuzzfarm_{it}": it for it in ("batch.go", "counters.go", "trim.go")},
+        **{f"internal/fuzz/fuzzfarm_{it}": it for it in _FUZZ_HOOKS},
     }
     texts = {name: (_HOOKS / file).read_text(encoding="utf-8") for name, file in added.items()}
     for name, edits in _EDITS.items():

@@ -15,6 +15,8 @@ INPUT: Final = "input"
 """The name of a replayed input."""
 WITHOUT_HOOKS: Final = "fuzzfarm: the input runs again without the hooks"
 """The line in a replay's output after which the run that counts begins."""
+TURNS: Final = "fuzzfarm: turns "
+"""The start of the line with the accounts of the strategies, which `feeding` prints."""
 _INPUTS: Final = "FUZZFARM_INPUTS"
 _ONE_CORE: Final = "FUZZFARM_ONE_CORE"
 

@@ -35,6 +35,7 @@ from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit import caveats, dictionaries, remarks
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 _PREFIX: Final = "initial-"
 DEFER_S: Final = 3.0
@@ -43,6 +44,7 @@ HOOKS_OFF: Final = (
     "an input failed only under fuzzfarm's hooks or with GOMAXPROCS=1, and is no crash; the worker "
     "went on as under go test -fuzz, without the dictionary and the limits"
 )
+NO_GRAMMAR: Final = "the grammar of the format makes no inputs, because {}"
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
 _BASELINE: Final = re.compile(r"fuzz: elapsed: \S+, gathering baseline coverage: (\d+)/(\d+) ")
@@ -189,6 +191,16 @@ class Fuzzer(_GoProgram):
             *([f"-test.fuzztime={max(spec.executions, 1)}x"] if spec.executions >= 0 else []),
         ]
 
+    def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        arguments, variables = super()._launch(spec, spec_file)
+        name = CommonSettings.of_subject(self.setting.selected.subject).format
+        if not name or spec.plain_mutations:
+            return Command(arguments, variables)
+        if not self.settings.has_hooks:
+            self._progress = self._progress._replace(note=NO_GRAMMAR.format("it needs the hooks"))
+        feeder = [*_python("feeding"), str(spec_file.absolute()), name, str(self._cache)]
+        return Command(arguments, {**variables, "FUZZFARM_FEEDER": "\n".join(feeder)})
+
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
         # A run with a number of executions must not end while a slow input is postponed.
@@ -222,6 +234,14 @@ class Fuzzer(_GoProgram):
             # The test's own code can print anything.
             with contextlib.suppress(ValueError, KeyError, TypeError, OSError):
                 yield from self._status(json.loads(line.removeprefix(_STATUS[:-1])))
+        elif line.startswith(launching.TURNS):
+            with contextlib.suppress(ValueError, TypeError):
+                accounts, note = json.loads(line.removeprefix(launching.TURNS))
+                note = self._progress.note if self._progress.note == HOOKS_OFF else note
+                self._progress = self._progress._replace(strategies=accounts, note=note)
+        elif line == "fuzzfarm: grammar off":
+            note = NO_GRAMMAR.format("its process has ended (see the job's log)")
+            self._progress = self._progress._replace(note=note)
         elif line == "fuzzfarm: judging":
             yield messages.Judging(str(self.root / "current"), None)
         elif line == "fuzzfarm: hooks off":

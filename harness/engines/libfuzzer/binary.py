@@ -11,6 +11,7 @@ from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Check
 
 _SANITIZERS: Final = ("ASAN", "MSAN", "TSAN", "LSAN", "UBSAN")
@@ -44,6 +45,8 @@ class Binary:
         self.settings, self.check = settings, check
         self.path = settings.binary
         self.flags = settings.flags
+        self.format = CommonSettings.of(record).format
+        """The name of the format whose grammar makes inputs, or "" if there is none."""
         found = elf.read(self.path)
         if found is None:
             raise MissingError(f"{self.path} is missing or damaged: build it again")

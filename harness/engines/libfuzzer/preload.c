@@ -3,7 +3,8 @@
  * It places a breakpoint on libFuzzer's driver, and takes control there in one of three modes:
  *
  *   fuzz   wraps the fuzz target. A failing execution is reported and abandoned, and libFuzzer
- *          continues as if the input had reached nothing.
+ *          continues as if the input had reached nothing. A grammar may take turns with
+ *          libFuzzer's mutations.
  *   watch  changes nothing, but samples the stack, so that a hang can be located.
  *   serve  runs the shared input for each byte on the request pipe, in a watched fork that is
  *          replaced when it fails.
@@ -47,6 +48,8 @@ enum {
   BREAKPOINT = 0xCC,
   FREED = 0xFD, /* ASan's mark for freed memory */
   HISTORY_BYTES = 1 << 19,
+  BATCH_BYTES = 1 << 20,
+  JUMP_BYTES = 12,
   NO_PIPE = 78, /* the exit code after the target has closed the pipe for events */
   GIVE_UP = 79, /* the exit code that asks for a new process */
 };
@@ -56,10 +59,12 @@ enum {
 
 typedef int (*Target)(const uint8_t *, size_t);
 typedef int (*Driver)(int *, char ***, Target);
+typedef size_t (*Mutate)(void *dispatcher, uint8_t *data, size_t size, size_t max_size);
 struct stack { uint32_t depth; uintptr_t pcs[MAX_FRAMES], functions[MAX_FRAMES]; };
 struct trap { uintptr_t address; uint8_t original; };
 struct shared {
-  uint64_t executions, is_running, size, slowest_ms, history_end;
+  uint64_t executions, is_running, size, slowest_ms, history_end, batch_size, own_executions;
+  uint8_t batch[BATCH_BYTES];     /* the grammar's inputs for this turn, each after its size */
   uint8_t history[HISTORY_BYTES]; /* a ring of the latest inputs, each followed by its size */
   uint8_t input[];
 };
@@ -67,12 +72,13 @@ struct shared {
 /* The settings, in the order in which they arrive. Addresses are relative to the binary. */
 static struct {
   uintptr_t mode, events, shared, requests, capacity, timeout_ms, finds_leaks, reports_signals;
+  uintptr_t mutate, sanitizer_start, sanitizer_end;
   uintptr_t driver, coverage, clear_counters, reset_depth, access_error;
   uintptr_t unpoison, skipped_frames, install_hooks, find_block, stack_id, stored_stack;
   uintptr_t segv_handler, upstream_handler, fatal_handlers[4];
 } settings;
 
-static uintptr_t base;
+static uintptr_t base, libc, libc_end;
 static struct trap traps[MAX_TRAPS];
 static size_t trap_count;
 static struct sigaction previous[NSIG];
@@ -121,6 +127,7 @@ static int send_module(struct dl_phdr_info *module, size_t size, void *unused) {
     if (segment->p_type != PT_LOAD || !(segment->p_flags & PF_X)) continue;
     uintptr_t start = module->dlpi_addr + segment->p_vaddr;
     uintptr_t range[] = {start, start + segment->p_memsz, module->dlpi_addr};
+    if ((uintptr_t)plain_longjmp - start < segment->p_memsz) libc = start, libc_end = range[1];
     send(MODULE, 0, range, COUNT(range), module->dlpi_name, strlen(module->dlpi_name));
   }
   return 0;
@@ -152,12 +159,14 @@ static void unwind(struct stack *stack) {
 
 /* Breakpoints */
 
-static void patch(uintptr_t address, uint8_t byte) {
-  void *page = (void *)(address & -(uintptr_t)getpagesize());
-  if (syscall(SYS_mprotect, page, 1, PROT_READ | PROT_WRITE | PROT_EXEC)) _exit(GIVE_UP);
-  *(volatile uint8_t *)address = byte;
-  syscall(SYS_mprotect, page, 1, PROT_READ | PROT_EXEC);
+static void overwrite(uintptr_t address, const uint8_t *code, size_t size) {
+  uintptr_t page = address & -(uintptr_t)getpagesize(), length = address + size - page;
+  if (syscall(SYS_mprotect, page, length, PROT_READ | PROT_WRITE | PROT_EXEC)) _exit(GIVE_UP);
+  while (size--) ((volatile uint8_t *)address)[size] = code[size];
+  syscall(SYS_mprotect, page, length, PROT_READ | PROT_EXEC);
 }
+
+static void patch(uintptr_t address, uint8_t byte) { overwrite(address, &byte, 1); }
 
 static void add_trap(uintptr_t offset) {
   if (trap_count == MAX_TRAPS) return;
@@ -248,6 +257,18 @@ static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
   return 0;
 }
 
+/* Returns whether code belongs to libc or a sanitizer, which may hold its allocator's lock. */
+static int is_runtime(uintptr_t pc) {
+  if (libc <= pc && pc < libc_end) return 1;
+  return settings.sanitizer_start <= pc - base && pc - base < settings.sanitizer_end;
+}
+
+static int is_recursive(const struct stack *stack, uintptr_t function) {
+  uint32_t calls = 0;
+  for (uint32_t i = 0; i < stack->depth; i++) calls += stack->functions[i] == function;
+  return calls > 1;
+}
+
 /* Abandons an execution that exceeds its CPU time, or that loops where an earlier one did.
  * The looping function is the innermost one that was on the stack at every tick. */
 static void check_for_hang(const greg_t *registers) {
@@ -268,9 +289,14 @@ static void check_for_hang(const greg_t *registers) {
   common.depth = kept;
   uintptr_t looping = kept ? common.functions[0] : 0;
   int is_known = contains(known, known_count, looping);
+  /* Any function of a recursion may happen to be the innermost one. */
+  for (size_t i = 0; i < known_count && !is_known; i++)
+    if (contains(common.functions, kept, known[i]) && is_recursive(&now, known[i]))
+      looping = known[i], is_known = 1;
   if (ticks < (is_known ? KNOWN_HANG_TICKS : settings.timeout_ms / TICK_MS)) return;
   /* A callee may hold a lock, so a few ticks are spent waiting for the loop itself. */
-  if (now.depth && now.functions[0] != looping && ticks % 8) return;
+  int patience = is_runtime(registers[REG_RIP]) ? 64 : is_recursive(&now, looping) ? 1 : 8;
+  if (now.depth && now.functions[0] != looping && ticks % patience) return;
   if (!is_known && known_count < MAX_HANGS) known[known_count++] = looping;
   abandon(registers, HANG, 0, &looping, 1);
 }
@@ -411,6 +437,47 @@ static void remember_input(void) {
   add_to_history(&size, sizeof size);
 }
 
+static int await_request(void) {
+  char request;
+  long count;
+  do count = syscall(SYS_read, settings.requests, &request, 1);
+  while (count < 0 && errno == EINTR);
+  return count == 1;
+}
+
+static uint8_t mutate_start[JUMP_BYTES];
+static uint64_t own_turn_end;
+
+/* Takes the place of libFuzzer's mutator, which therefore keeps and counts a grammar's inputs like
+ * its own. At the end of a batch, it waits until the driver has planned the next turn. */
+static size_t next_of_batch(void *dispatcher, uint8_t *data, size_t size, size_t max_size) {
+  static size_t position;
+  uint32_t length;
+  if (position == shared->batch_size) {
+    position = 0;
+    if (syscall(SYS_write, settings.requests, "", 1) != 1 || !await_request()) _exit(NO_PIPE);
+  }
+  if (!shared->batch_size) {
+    own_turn_end = shared->executions + shared->own_executions;
+    overwrite(base + settings.mutate, mutate_start, JUMP_BYTES);
+    return ((Mutate)(base + settings.mutate))(dispatcher, data, size, max_size);
+  }
+  copy(&length, shared->batch + position, sizeof length);
+  size = length < max_size ? length : max_size;
+  copy(data, shared->batch + position + sizeof length, size);
+  position += sizeof length + length;
+  return size;
+}
+
+static void end_own_turn(void) {
+  uint8_t jump[JUMP_BYTES] = {0x48, 0xB8, [10] = 0xFF, 0xE0}; /* mov rax, ADDRESS; jmp rax */
+  Mutate address = next_of_batch;
+  copy(jump + 2, &address, sizeof address);
+  copy(mutate_start, (void *)(base + settings.mutate), JUMP_BYTES);
+  overwrite(base + settings.mutate, jump, JUMP_BYTES);
+  own_turn_end = UINT64_MAX;
+}
+
 static int lowest_free_file(void) {
   int file = syscall(SYS_dup, settings.events);
   syscall(SYS_close, file);
@@ -450,7 +517,7 @@ static int run_guarded(const uint8_t *data, size_t size) {
   if (!main_thread) begin_executing();
   shared->size = size < settings.capacity ? size : settings.capacity;
   copy(shared->input, data, shared->size);
-  shared->executions++;
+  if (++shared->executions >= own_turn_end && settings.mutate) end_own_turn();
   shared->is_running = 1;
   allocated = freed = 0;
   guard_frame = (uintptr_t)__builtin_frame_address(0);
@@ -475,11 +542,6 @@ static int run_watched(const uint8_t *data, size_t size) {
   int result = target(data, size);
   set_timer(0);
   return result;
-}
-
-static int await_request(void) {
-  char request;
-  return syscall(SYS_read, settings.requests, &request, 1) == 1;
 }
 
 /* Runs in a fork, which takes further requests because forking costs more than most inputs. */

@@ -8,7 +8,7 @@ import os
 import pathlib
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
@@ -21,6 +21,10 @@ NO_PIPE: Final = 78
 """The exit code of the library after the target has closed the pipe for its events."""
 _DRIVER: Final = "_ZN6fuzzer12FuzzerDriverEPiPPPcPFiPKhmE"
 _COVERAGE: Final = ("_ZN6fuzzer3TPCE", "_ZN6fuzzer7TracePC19ClearInlineCountersEv")
+_MUTATE: Final = "_ZN6fuzzer18MutationDispatcher6MutateEPhmm"
+_JUMP_BYTES: Final = 12
+"""The size of the jump that the library writes over the start of that function."""
+_ALLOCATORS: Final = ("_ZN6__asan", "_ZN6__lsan", "_ZN11__sanitizer")
 _RESET_DEPTH: Final = "_ZN6fuzzer7TracePC18RecordInitialStackEv"
 _ACCESS_ERROR: Final = "_ZN6__asan18ReportGenericErrorEmmmmbmjb"
 _SANITIZER: Final = (
@@ -50,9 +54,13 @@ _SUPPRESSIBLE_ERRORS: Final = re.compile(
 )
 """The functions that report an error which the binary may turn out to ignore or to catch."""
 _HEADER: Final = struct.Struct("<4I")
-_SHARED: Final = struct.Struct("<5Q")
+_SHARED: Final = struct.Struct("<7Q")
+_TURN: Final = struct.Struct("<2Q")
+"""The last fields of `_SHARED`."""
+_BATCH_BYTES: Final = 1 << 20
+_HISTORY: Final = _SHARED.size + _BATCH_BYTES
 _HISTORY_BYTES: Final = 1 << 19
-_INPUT: Final = _SHARED.size + _HISTORY_BYTES
+_INPUT: Final = _HISTORY + _HISTORY_BYTES
 """The position of the current input in the shared memory."""
 
 
@@ -115,6 +123,13 @@ class Preload:
             at for name, at in addresses.items() if _SUPPRESSIBLE_ERRORS.fullmatch(name)
         }
         """The breakpoints to remove if the binary survives their errors."""
+        mutators = (it for it in binary.elf.symbols if it.name == _MUTATE)
+        self._mutate = next((it.address for it in mutators if it.size >= _JUMP_BYTES), 0)
+        self.takes_turns = bool(self._mutate and binary.format)
+        """Whether the library asks for the inputs of a grammar."""
+        code = binary.elf.addresses(".text")
+        runtime = [at for it, at in addresses.items() if it.startswith(_ALLOCATORS) and at in code]
+        self._sanitizer = (min(runtime, default=0), max(runtime, default=0))
 
     @classmethod
     def of(cls, binary: Binary) -> Preload | None:
@@ -138,6 +153,8 @@ class Preload:
             int(binary.check.timeout_s * 1000),
             is_fuzzing and binary.finds_leaks,
             not binary.prints_stacks,
+            self._mutate if self.takes_turns else 0,
+            *self._sanitizer,
             *self._addresses,
             *sorted(self._traps | self.optional_traps if is_fuzzing else ()),
         ]
@@ -159,8 +176,14 @@ class Shared:
 
     def reset(self, data: bytes = b"") -> None:
         """Prepare the memory for a new process, which may take its input from there."""
-        _SHARED.pack_into(self._memory, 0, 0, 0, len(data), 0, 0)
+        _SHARED.pack_into(self._memory, 0, 0, 0, len(data), 0, 0, 0, 0)
         self._memory[_INPUT : _INPUT + len(data)] = data
+
+    def plan_turn(self, inputs: Iterable[bytes], own_executions: int) -> None:
+        """Store the next inputs, or else the number of libFuzzer's own mutations that are due."""
+        batch = b"".join(len(data).to_bytes(4, "little") + data for data in inputs)
+        self._memory[_SHARED.size : _SHARED.size + len(batch)] = batch
+        _TURN.pack_into(self._memory, _SHARED.size - _TURN.size, len(batch), own_executions)
 
     @property
     def executions(self) -> int:
@@ -181,7 +204,7 @@ class Shared:
     def history(self, most: int) -> list[bytes]:
         """Return the latest inputs before the first failure of the process, the oldest first."""
         total = _SHARED.unpack_from(self._memory)[4]
-        ring, start = self._memory[_SHARED.size : _INPUT], total % _HISTORY_BYTES
+        ring, start = self._memory[_HISTORY:_INPUT], total % _HISTORY_BYTES
         log = ring[:total] if total < _HISTORY_BYTES else ring[start:] + ring[:start]
         inputs: list[bytes] = []
         end = len(log) - 4

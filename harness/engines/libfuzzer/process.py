@@ -6,6 +6,7 @@ import contextlib
 import fcntl
 import os
 import select
+import socket
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
@@ -48,9 +49,11 @@ class BinaryProcess:
         self.modules = Modules(command[0])
         self._unread = bytearray()
         self._is_busy = False
+        self.awaits_request = False
+        """Whether a fuzzing process has ended its turn, and waits for the next."""
         self._output, output = _pipe()
         self._events, events = _pipe()
-        requests, self._requests = os.pipe()
+        requests, self._requests = (it.detach() for it in socket.socketpair())
         if preload is not None:
             variables = {**variables, **preload.variables(mode, events, shared, requests)}
         try:
@@ -79,7 +82,10 @@ class BinaryProcess:
         poller = select.poll()
         poller.register(self._output, 0)  # only the end of the output interrupts the wait
         poller.register(self._events, select.POLLIN if for_events else 0)
+        poller.register(self._requests, select.POLLIN)
         ready = poller.poll(0 if self._is_busy else interval_s * 1000)
+        if (self._requests, select.POLLIN) in ready:
+            self.awaits_request = bool(os.read(self._requests, 1))
         if any(state & select.POLLHUP for _, state in ready):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._process.wait(POLL_S)
@@ -108,7 +114,12 @@ class BinaryProcess:
     def request_run(self) -> None:
         """Ask a serving process to run the shared input, unless the process has ended."""
         self.output.clear()
-        with contextlib.suppress(BrokenPipeError):
+        self.resume()
+
+    def resume(self) -> None:
+        """Let a process that waits for a request go on, unless it has ended."""
+        self.awaits_request = False
+        with contextlib.suppress(ConnectionError):
             os.write(self._requests, b"\0")
 
     def send(self, number: int) -> None:

@@ -34,6 +34,8 @@ START_LIMIT_S: Final = deadlines.scaled(60.0)
 """The time that a binary has to initialize itself."""
 REPORT_LIMIT_S: Final = deadlines.scaled(30.0)
 """The time that a sanitizer has to write its report, or to search for leaks at the exit."""
+ABORT_LIMIT_S: Final = deadlines.scaled(1.0)
+"""The time that SIGABRT has to end a hang. The signal may be blocked, or its handler deadlocked."""
 LOCATING_S: Final = 1.0
 """The longest time for which a hang runs again with the library, which samples its stack."""
 _SAMPLES: Final = 24
@@ -228,7 +230,13 @@ class BinaryRunner:
                 watch = Stopwatch(execution.pid or execution.process.pid)
             used_s = watch.read()
             is_too_big = watch.resident_mib > self._binary.check.memory_mib
-            if execution.is_ending or execution.is_late:
+            if (
+                execution.is_late
+                and used_s > ABORT_LIMIT_S
+                and not procfs.children(execution.pid or 0)
+            ):
+                execution.send(signal.SIGKILL)  # no symbolizer is at work
+            elif execution.is_ending or execution.is_late:
                 if used_s > max(REPORT_LIMIT_S, limit_s):
                     execution.is_late = True
                     execution.send(signal.SIGKILL)

@@ -33,6 +33,9 @@ class BinarySession:
         self.abandoned = 0
         """The number of executions that were cut short, each of which may have left damage."""
         self.must_end = False
+        self.edges = self.new_inputs = 0
+        self.unblocked_s = 0.0
+        """The part of the current stall during which libFuzzer's timer could have ended it."""
         self._printed_executions = 0
         self._coverage: tuple[object, ...] = ()
         self._rest = b""
@@ -59,7 +62,9 @@ class BinarySession:
             for message in libfuzzer_output.parse(status[0]):
                 if message[:3] != self._coverage:  # many lines only report a smaller input
                     self._coverage = message[:3]
+                    self.edges = message.edges
                     coverage.append(message)
+            self.new_inputs += b"\tNEW " in status[0]
             if self.load_s is None and b"\tINITED " in status[0]:
                 self.load_s = self.clock.read()
         if total := _TOTAL.search(lines):
@@ -68,9 +73,9 @@ class BinarySession:
         return output, coverage, events
 
     def stalled_s(self) -> tuple[float, float]:
-        """Return the seconds that the current execution has taken, and has slept."""
+        """Return the seconds since an execution was last known to begin, and the sleep in them."""
         total_s, asleep_s = self.clock.read(), self.clock.asleep_s
-        if self.shared is None or self.shared.input is None or self.executions != self._stall[0]:
+        if self.executions != self._stall[0] or not self.has_started:
             self._stall = (self.executions, total_s, asleep_s)
         return total_s - self._stall[1], asleep_s - self._stall[2]
 

@@ -20,6 +20,8 @@ from fuzzfarm.harness.failures.native.frame_lines import CodeAddress
 
 LOCATING_S: Final = 0.3
 """The time for which an input that is known to hang runs again, to show where it hangs."""
+KNOWN_STALL_S: Final = 0.15
+"""The sleep after which an execution is ended once another has slept for the whole time limit."""
 MAX_FALSE_ALARMS: Final = 3
 """The number of failures that do not reproduce after which every crash restarts the process."""
 MOST_EARLIER: Final = 2000
@@ -48,6 +50,8 @@ class Verdicts:
         """The doubted failures that the unmodified binary has shown later."""
         self._fault = ""
         self.has_hung = False
+        self.patience_s = binary.check.timeout_s
+        """The time after which an execution that sleeps or blocks signals is ended."""
 
     @property
     def can_continue(self) -> bool:
@@ -168,13 +172,25 @@ class Verdicts:
                 seen = None if event.kind == EventKind.LEAK else _unnamed(event)
                 self._occurrences.announce(event.data, seen)
 
-    def judge_stall(self, session: BinarySession, data: bytes) -> bool:
-        """Handle an execution that slept or ignored the timer, and return whether it is real."""
-        replay = functools.partial(self._replay, data, _HANG)
-        is_real = self._occurrences.add(("stall", data), data, replay)
-        if not is_real:  # an abandoned execution has probably kept a lock
+    def judge_stall(self, session: BinarySession, data: bytes | None, event: Event | None) -> bool:
+        """Handle an execution that slept or ignored the timer, and return whether it is real.
+
+        `data` is None if the process was stuck between two executions. `event` has the stack.
+        """
+        timeout_s = self._binary.check.timeout_s
+        was_impatient = self.patience_s < timeout_s
+        key = ("stall", self._key(session, event) if event else None)
+        is_real = False
+        if data is not None and self._may_hang(session, data):
+            is_real = self._occurrences.add(key, data, functools.partial(self._replay, data, _HANG))
+        self.patience_s = min(KNOWN_STALL_S if is_real else 2 * self.patience_s, timeout_s)
+        if not is_real and not was_impatient:  # an abandoned execution has probably kept a lock
             self._false_alarms += MAX_FALSE_ALARMS if session.abandoned else 1
         return is_real
+
+    def _may_hang(self, session: BinarySession, data: bytes) -> bool:
+        """Return False for a quick input. Without the library, a mere silence looks like a hang."""
+        return bool(session.shared or self._runner.run(data, self.patience_s / 2, leaks=False))
 
     def judge_suspect(self, data: bytes | None) -> None:
         """Replay the input, if any, during which the library has lost its way to report."""

@@ -5,15 +5,18 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
+import hashlib
 import math
 import os
 import pathlib
 import random
 import signal
+import sys
 import time
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import driver, measure, preload
+from fuzzfarm.harness.engines.grammar_turns import TURN_S, Batch, GrammarTurns, Totals
+from fuzzfarm.harness.engines.libfuzzer import driver, measure, preload, stalls
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import PrivateCorpus
 from fuzzfarm.harness.engines.libfuzzer.occurrences import BinaryFailures
@@ -29,8 +32,9 @@ from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Measured, Progress
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes import waits
-from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit import dictionaries, remarks
 from fuzzfarm.targets.toolkit.binaries.companions import SEARCH_FLAGS
 from fuzzfarm.targets.toolkit.binaries.constants import short_constants, strings
 
@@ -46,8 +50,8 @@ LOAD_FACTOR: Final = 10
 """The fuzzing time, as a multiple of the time for the whole corpus, that pays for running it."""
 REFRESH_S: Final = 30.0
 """The time after which a process with abandoned executions is replaced, in case it is damaged."""
-DEADLOCK_S: Final = 1.0
-"""The sleep after which such a process is suspected of waiting for a lock that was left held."""
+PLAIN_TURN_S: Final = 1.0
+"""The shortest turn without the library, where each turn of libFuzzer needs a new process."""
 SLOW_S: Final = 0.5
 """The duration from which an execution that the end of the run interrupts may be a hang."""
 MAX_LOG_BYTES: Final = 1 << 20
@@ -88,8 +92,18 @@ class _Worker:
         self._reported_s = self._exchanged_s = 0.0
         self._load_s = self._credit_s = 0.0
         """The time that the whole corpus takes, and the fuzzing time since it last ran."""
+        self._turns = self._grammar_turns()
+        self._new_inputs = 0
+        """The inputs that were kept for new coverage, without those of the current process."""
         self._lost = ""
         """The cause of a crash that left no input, if there was one."""
+
+    def _grammar_turns(self) -> GrammarTurns | None:
+        binary = self._binary
+        if not binary.format or self._spec.plain_mutations:
+            return None
+        folders = (self._inputs.kept, self._inputs.found)
+        return GrammarTurns(self._spec, binary.format, binary.flags, folders)
 
     def run(self) -> int:
         """Fuzz until the executions are used up or the supervisor stops the worker."""
@@ -136,8 +150,9 @@ class _Worker:
         if is_whole:
             self._measure_finds()
             self._credit_s = 0.0
+        own_executions = self._feed_between_processes()
         before = self._executions
-        session = self._session = self._start(is_whole=is_whole)
+        session = self._session = self._start(own_executions, is_whole=is_whole)
         try:
             with contextlib.closing(session.process):
                 try:
@@ -148,6 +163,7 @@ class _Worker:
                         self._hand_over(session)
         finally:
             self._session, self._earlier_executions = None, self._executions
+            self._new_inputs += session.new_inputs
             self._inputs.exchange()
         if is_whole and session.load_s is not None:
             self._load_s = session.load_s
@@ -158,9 +174,41 @@ class _Worker:
                 # The unmodified binary gets as many executions to show the same failure.
                 self._earlier_executions = before
 
-    def _start(self, *, is_whole: bool) -> BinarySession:
+    def _next_turn(self, session: BinarySession | None, length_s: float = TURN_S) -> Batch:
+        if self._turns is None:
+            return Batch(own_executions=sys.maxsize)
+        edges, inputs = (session.edges, session.new_inputs) if session else (0, 0)
+        cpu_s = sum(os.times()[:4]) + (procfs.cpu_s([session.process.pid]) if session else 0.0)
+        totals = Totals(self._executions, edges, self._new_inputs + inputs, cpu_s)
+        return self._turns.next(totals, length_s)
+
+    def _feed_between_processes(self) -> int:
+        """Run the grammar's turns if the library cannot. Return libFuzzer's share, or 0 for all."""
+        library = self._runner.preload if self._verdicts.can_continue else None
+        if self._turns is None or (library is not None and library.takes_turns):
+            return 0
+        if self._seeds.left or not self._is_ready:
+            return 1
+        length_s = PLAIN_TURN_S
+        if self._spec.executions < 0:
+            length_s = max(length_s, LOAD_FACTOR * self._load_s)
+        while (batch := self._next_turn(None, length_s)).inputs and self._has_work:
+            inputs = batch.inputs
+            if self._spec.executions >= 0:
+                inputs = inputs[: self._spec.executions - self._executions]
+            for data in inputs:
+                (
+                    self._inputs.unmeasured / hashlib.sha1(data, usedforsecurity=False).hexdigest()
+                ).write_bytes(data)
+            self._new_inputs += self._measure_finds()
+            self._earlier_executions += len(inputs)
+        return batch.own_executions or 1
+
+    def _start(self, own_executions: int, *, is_whole: bool) -> BinarySession:
         spec, binary, inputs = self._spec, self._binary, self._inputs
         flags = {name: binary.flags[name] for name in SEARCH_FLAGS if name in binary.flags}
+        if self._turns is not None:  # as with a custom mutator, whose inputs must not be cut short
+            flags.setdefault("len_control", 0)
         flags |= {"seed": self._chance.randrange(1, 1 << 31), "print_final_stats": 1}
         flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.deterministic)}
         flags |= {"report_slow_units": 1 << 30}
@@ -171,6 +219,9 @@ class _Worker:
             folders = [inputs.unmeasured / "new", inputs.sample(self._share(), self._chance)]
             folders[0].mkdir(exist_ok=True)
             flags["max_total_time"] = math.ceil(LOAD_FACTOR * self._load_s)
+        if own_executions:
+            runs = 1 + sum(1 for it in folders for _ in it.iterdir()) + own_executions
+            flags["runs"] = min(runs, flags.get("runs", runs))
         preload = self._runner.preload if self._verdicts.can_continue else None
         if preload is None:
             flags["timeout"] = 1 if self._verdicts.has_hung else math.ceil(binary.check.timeout_s)
@@ -189,19 +240,22 @@ class _Worker:
     def _share(self) -> float:
         return QUICK_LOAD_S / 2 / self._load_s
 
-    def _measure_finds(self) -> None:
-        """Keep those finds of processes with a part of the corpus that add to the whole corpus."""
+    def _measure_finds(self) -> int:
+        """Keep the unmeasured inputs that add to the whole corpus, and return their number."""
         inputs = self._inputs
         finds = measure.by_size(inputs.unmeasured.iterdir())
         if not finds:
-            return
+            return 0
         files = [*inputs.kept.iterdir(), *finds]
         counts = measure.new_features(self._binary, files, self._folder, self._while_waiting)
         for path, count in zip(finds, counts[-len(finds) :], strict=True):
             if count:
                 inputs.publish(path)
                 inputs.keep([path])
+            elif count is None:  # the next process reports the failure
+                inputs.add(path.read_bytes(), inputs.kept)
             path.unlink(missing_ok=True)
+        return sum(map(bool, counts[-len(finds) :]))
 
     def _follow(self, session: BinarySession, *, is_whole: bool) -> int | None:
         """Relay a process's progress. Return its exit code, or None if it has to be replaced."""
@@ -211,13 +265,11 @@ class _Worker:
             self._read(session)
             if code is not None:
                 break
-            stalled_s, asleep_s = session.stalled_s()
-            sleep_limit_s = min(DEADLOCK_S, timeout_s) if session.abandoned else timeout_s
-            if asleep_s > sleep_limit_s or stalled_s > 2 * timeout_s + 1:
-                data = self._shared.input or b""
-                session.process.send(signal.SIGKILL)
-                if self._verdicts.judge_stall(session, data):
-                    self._inputs.exclude(data)
+            if session.process.awaits_request:
+                self._shared.plan_turn(*self._next_turn(session))
+                session.process.resume()
+            if stalls.is_stuck(session, timeout_s, self._verdicts.patience_s):
+                self._end_stall(session)
                 break
             if session.clock.resident_mib > 2 * self._binary.check.memory_mib:
                 session.process.send(signal.SIGKILL)  # libFuzzer checks only once a second
@@ -230,6 +282,23 @@ class _Worker:
             for path in [*(self._inputs.unmeasured / "new").iterdir()]:
                 path.replace(self._inputs.unmeasured / path.name)
         return code
+
+    def _end_stall(self, session: BinarySession) -> None:
+        data = session.last_input(self._folder)
+        event = stalls.end(session)
+        saved = session.last_input(self._folder)
+        if session.shared is None and data is None:
+            data = saved
+        if self._verdicts.judge_stall(
+            session, data, event if event and event.data == data else None
+        ):
+            self._exclude(session, data or b"")
+
+    def _exclude(self, session: BinarySession, data: bytes) -> None:
+        """Keep the input that has ended a process out of the next one, if that is possible."""
+        self._inputs.exclude(data)
+        if not data and session.executions <= 1:
+            raise FarmError(_EMPTY_INPUT)
 
     def _is_due_for_refresh(self, session: BinarySession) -> bool:
         limit_s = max(REFRESH_S, 5 * LOAD_FACTOR * (session.load_s or math.inf))
@@ -269,7 +338,9 @@ class _Worker:
         self._verdicts.hand_over(session, [*self._events, *session.read()[2]])
         data, code = session.last_input(self._folder), session.process.wait(0)
         has_failed = code not in (None, _INTERRUPTED) and cause_of(code or 0) not in EXTERNAL
-        if data is not None and (has_failed or session.stalled_s()[0] > SLOW_S):
+        if data is not None and (
+            has_failed or (session.shared and session.stalled_s()[0] > SLOW_S)
+        ):
             self._occurrences.announce(data, None)
 
     def _explain_end(self, session: BinarySession, code: int | None) -> None:
@@ -288,9 +359,7 @@ class _Worker:
             self._binary.finds_leaks = False
         elif data is not None and (code != GIVE_UP or session.shared is None):
             if self._verdicts.judge_exit(session, code, data) or self._is_unblamed(session):
-                self._inputs.exclude(data)
-                if not data and session.executions <= 1:
-                    raise FarmError(_EMPTY_INPUT)
+                self._exclude(session, data)
         elif _NO_INPUTS in output:
             self._start_from_nothing()
         elif code != GIVE_UP and cause_of(code) not in EXTERNAL:
@@ -351,7 +420,11 @@ class _Worker:
         )
         counts = self._occurrences.take_counts()
         slowest_s = self._shared.slowest_s
-        self._channel.send(Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note))
+        progress = Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note)
+        if self._turns is not None:
+            note = "; ".join(filter(None, (note, remarks.describe())))
+            progress = progress._replace(note=note, strategies=self._turns.accounts)
+        self._channel.send(progress)
 
 
 def main(arguments: list[str]) -> int:
@@ -374,19 +447,19 @@ def _note(binary: Binary, can_continue: bool, fault: str, finds_leaks: bool) -> 
             "the binary is stripped, so every crash restarts it and crash IDs change with each "
             "build: build it with -g and do not strip it"
         )
-    remarks = []
+    notes = []
     if not can_continue:
         reason = preload.obstacle(binary.elf) or binary.settings.no_preload
         if fault:
             reason = f"it failed only with the library that avoids this ({fault})"
-        remarks.append(
+        notes.append(
             f"every crash restarts the binary, because {reason or 'continuing proved unreliable'}"
         )
     if binary.wants_leaks and not finds_leaks:
-        remarks.append("leaks are not detected, because LeakSanitizer may not use ptrace here")
+        notes.append("leaks are not detected, because LeakSanitizer may not use ptrace here")
     if not symbolizer.find_program():
-        remarks.append("stacks lack source lines and inlined calls: install llvm-symbolizer")
-    return "; ".join(remarks)
+        notes.append("stacks lack source lines and inlined calls: install llvm-symbolizer")
+    return "; ".join(notes)
 
 
 def dictionary_of(spec: Spec, binary: Binary) -> pathlib.Path | None:

@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import os
 import pathlib
+import string
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -46,6 +47,9 @@ SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
 LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
 FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
 """The libFuzzer flags that belong to one fuzz target, and not to the run."""
+_ASCII: Final = bytes(code if chr(code) in string.printable else ord(" ") for code in range(128))
+PRINTABLE: Final = _ASCII * 2
+"""The translation of libFuzzer's `-only_ascii`: it drops the top bit, and blanks control codes."""
 NEEDLESS_FLAGS: Final = frozenset(
     """ignore_crashes ignore_timeouts ignore_ooms print_final_stats verbosity close_fd_mask reload
     print_funcs print_pcs report_slow_units create_missing_dirs""".split()  # noqa: SIM905 - shorter

@@ -53,10 +53,12 @@ func (w *worker) farmFuzz(
 		}
 	}
 	var it farmOutcome
-	if farmPending != nil && !args.Warmup {
+	if args.Warmup {
+		it = w.farmRun(ctx, entry, args)
+	} else if farmPending != nil {
 		it, farmPending = *farmPending, nil
-	} else if it = w.farmRun(ctx, entry, args); it.response.CoverageData != nil && !args.Warmup {
-		it = w.farmTrim(ctx, it, args)
+	} else {
+		it = w.farmTakeTurn(ctx, entry, args)
 	}
 	return it.entry, it.response, it.isInternal, it.err
 }

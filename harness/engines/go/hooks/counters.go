@@ -4,6 +4,7 @@
 package fuzz
 
 import (
+	"bytes"
 	"math/bits"
 	"unsafe"
 )
@@ -30,6 +31,11 @@ func farmSnapshot() {
 	for at := 8 * len(words); at < len(counters); at++ {
 		coverageSnapshot[at] = byte(farmRounded(uint64(counters[at])))
 	}
+}
+
+// farmEdges returns the number of counters that are not zero.
+func farmEdges(counters []byte) int {
+	return len(counters) - bytes.Count(counters, []byte{0})
 }
 
 // farmRounded keeps the highest bit of each byte.

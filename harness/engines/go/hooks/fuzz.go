@@ -155,7 +155,7 @@ func farmDeadline(usual time.Duration) time.Duration {
 
 // farmBeginBatch runs in the worker before each batch of executions.
 func farmBeginBatch(args fuzzArgs) {
-	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil) && farmIsEarly())
+	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil || args.FarmIsFed) && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
@@ -320,12 +320,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 	status := farmNext
 	status.Executions, status.Found, status.Warming = c.count, c.interestingCount, c.warmupRun()
 	status.Seeds, status.SeedsRun = farmSeeds, c.warmupInputCount-c.warmupInputLeft
-	for _, counter := range c.coverageMask {
-		if counter != 0 {
-			status.Edges++
-		}
-	}
-	status.Features = countBits(c.coverageMask)
+	status.Edges, status.Features = farmEdges(c.coverageMask), countBits(c.coverageMask)
 	line, _ := json.Marshal(status)
 	fmt.Fprintf(c.opts.Log, "fuzzfarm: %s\n", line)
 	if !status.Warming && os.Getenv("FUZZFARM_MEASURE") != "" {

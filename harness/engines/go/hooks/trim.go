@@ -132,7 +132,10 @@ func (t *farmTrimmer) run(ctx context.Context, entry CorpusEntry, needs map[int]
 }
 
 // farmEndBatch runs in the worker. Sending all counters would take longer than most executions.
-func farmEndBatch(args fuzzArgs, response *fuzzResponse) {
+func (ws *workerServer) farmEndBatch(args fuzzArgs, response *fuzzResponse) {
+	if args.FarmIsFed && farmNewBits(ws.coverageMask, response.CoverageData) == 0 {
+		response.CoverageData = nil
+	}
 	if args.FarmNeeds == nil || response.CoverageData == nil {
 		return
 	}

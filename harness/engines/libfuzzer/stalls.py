@@ -1,0 +1,65 @@
+"""Finds and ends the hangs that neither the preloaded library nor libFuzzer's own timer can end.
+
+The library misses an execution that sleeps or blocks signals. libFuzzer misses one that blocks
+SIGALRM, and its handler deadlocks if the signal has interrupted `malloc`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import signal
+from typing import Final
+
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, EventKind
+from fuzzfarm.harness.engines.libfuzzer.runner import ABORT_LIMIT_S
+from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
+from fuzzfarm.targets.support.platform import procfs
+
+DEADLOCK_S: Final = 1.0
+"""The sleep after which a process is suspected of waiting for a lock that was left held."""
+SILENCE_S: Final = 20.0
+"""The time that a process without the library may be silent, beyond twice the time limit."""
+
+
+def is_stuck(session: BinarySession, timeout_s: float, patience_s: float) -> bool:
+    """Return whether a process must be ended. `patience_s` is short once a stall has occurred."""
+    stalled_s, asleep_s = session.stalled_s()
+    if session.shared is None:
+        if not _blocks(session.process.pid, signal.SIGALRM) or not stalled_s:
+            session.unblocked_s = stalled_s
+        if session.has_started and stalled_s - session.unblocked_s > max(patience_s, DEADLOCK_S):
+            return True
+        return session.load_s is not None and stalled_s > 2 * timeout_s + SILENCE_S
+    if session.abandoned and asleep_s > min(DEADLOCK_S, timeout_s):
+        return True
+    if session.shared.input is None:  # libFuzzer itself may spin on the allocator's lock
+        return bool(session.abandoned) and stalled_s > timeout_s
+    if stalled_s > patience_s and _blocks(session.process.pid, signal.SIGRTMAX - 3):
+        return True
+    return asleep_s > patience_s or stalled_s > 2 * timeout_s + 1
+
+
+def end(session: BinarySession) -> Event | None:
+    """Kill a stuck process after it has reported its input. Return the report with the stack."""
+    process = session.process
+    # A thread that is not stuck can still write the input to a file.
+    others = [] if session.shared else sorted(map(int, procfs.threads(process.pid)))[1:]
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(others[0] if others else process.pid, signal.SIGABRT)
+    until_s = session.clock.read() + ABORT_LIMIT_S
+    events: list[Event] = []
+    while not events and process.wait(for_events=True) is None and session.clock.read() < until_s:
+        events = [it for it in session.read()[2] if it.kind == EventKind.SIGNAL]
+    process.send(signal.SIGKILL)
+    session.read()
+    return events[0] if events else None
+
+
+def _blocks(pid: int, number: int) -> bool:
+    try:
+        status = pathlib.Path(f"/proc/{pid}/status").read_bytes()
+    except OSError:  # it has ended
+        return False
+    return bool(int(status.partition(b"SigBlk:")[2][:18].strip() or b"0", 16) >> number - 1 & 1)
