@@ -7,7 +7,6 @@ repeats if its work is counted.
 from __future__ import annotations
 
 import contextlib
-import functools
 import os
 import pathlib
 import random
@@ -26,7 +25,7 @@ TURN_S: Final = 0.05
 MOST_TURNS_CHARGED: Final = 5
 """The most that one turn costs, so that a hang does not keep its strategy out for minutes."""
 FIRST_COUNT: Final = 16
-"""The executions in a strategy's first turn, for each `TURN_S` of its length."""
+"""The executions in a strategy's first turn. Each later one has at most four times as many."""
 MOST_BYTES: Final = 1 << 20
 """The size of the inputs of one turn, with four bytes for the length of each."""
 _OWN_S: Final = 50e-6
@@ -73,16 +72,14 @@ class GrammarTurns:
         self._parents: list[bytes] = []
         self._scheduler = scheduler.Scheduler(
             [
-                Strategy(OWN, self._leave_to_fuzzer, 4, 0.2),
-                Strategy("grammar", functools.partial(self._make, self._parent), 2, 0.03),
+                Strategy(OWN, lambda _: self._leave_to_fuzzer(), 4, 0.2),
+                Strategy("grammar", lambda _: self._mutate_parents(), 2, 0.03),
                 # From nothing, a grammar reaches far more code than any mutation.
-                Strategy(
-                    "generation", functools.partial(self._make, bytes), 1, 0.02, head_start_s=0.5
-                ),
+                Strategy("generation", lambda _: self._make(bytes), 1, 0.02, head_start_s=0.5),
             ]
         )
-        self._rates: dict[str, float] = {}
-        """The executions for each second of the next turn, by strategy."""
+        self._counts = {turn.strategy.name: FIRST_COUNT for turn in self._scheduler.turns}
+        """The executions in the next turn of each strategy."""
         self._turn = self._scheduler.turns[0]
         self._before: Totals | None = None
         self._batch = Batch()
@@ -109,29 +106,25 @@ class GrammarTurns:
         cost_s = max(now.cpu_s - before.cpu_s, length_s / 100)
         if self._is_counted:
             cost_s = executions * (_GRAMMAR_S if self._batch.inputs else _OWN_S)
-        planned = min(len(self._batch.inputs) or executions, executions)
-        self._rates[turn.strategy.name] = min(planned / cost_s, 4 * self._rate)
+        name = turn.strategy.name
+        done = min(len(self._batch.inputs) or executions, executions)
+        self._counts[name] = min(int(done * length_s / cost_s) + 1, 4 * self._counts[name])
         turn.account.executions += executions
         turn.account.inputs += inputs
         finds = NEW_BRANCH * (now.edges - before.edges) + NEW_COUNT * inputs
         self._scheduler.charge(turn, min(cost_s, MOST_TURNS_CHARGED * length_s), finds)
 
-    @property
-    def _rate(self) -> float:
-        return self._rates.get(self._turn.strategy.name, FIRST_COUNT / TURN_S)
+    def _leave_to_fuzzer(self) -> None:
+        self._batch = Batch(own_executions=self._counts[OWN])
 
-    def _count(self, length_s: float) -> int:
-        return int(self._rate * length_s) + 1
+    def _mutate_parents(self) -> None:
+        self._read_parents()
+        self._make(self._parent)
 
-    def _leave_to_fuzzer(self, length_s: float) -> None:
-        self._batch = Batch(own_executions=self._count(length_s))
-
-    def _make(self, parent: Callable[[], bytes], length_s: float) -> None:
-        if parent is not bytes:
-            self._read_parents()
+    def _make(self, parent: Callable[[], bytes]) -> None:
         inputs: dict[bytes, None] = {}
         left = MOST_BYTES
-        for _ in range(self._count(length_s)):
+        for _ in range(self._counts[self._turn.strategy.name]):
             # libFuzzer rejects an empty mutation.
             data = self._mutate(parent(), self._max_size, self._rng) or b"\n"
             left -= len(data) + 4

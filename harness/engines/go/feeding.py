@@ -38,9 +38,8 @@ def main(arguments: list[str]) -> int:
     turns = GrammarTurns(spec, format_name, {}, [pathlib.Path(cache)], _argument)
     coordinator = os.getppid()
     for line in sys.stdin:
-        executions, edges, inputs = map(int, line.split())
-        status = host.status(coordinator)
-        cpu_s = host.descendants_cpu_s(coordinator) + (status.total_s if status else 0.0)
+        executions, edges, inputs, cpu_ms = map(int, line.split())
+        cpu_s = cpu_ms / 1000 + host.descendants_cpu_s(coordinator)
         batch = turns.next(Totals(executions, edges, inputs, cpu_s), TURN_S)
         sys.stderr.write(f"{TURNS}{json.dumps([turns.accounts, remarks.describe()])}\n")
         reply = " ".join((str(batch.own_executions), *map(bytes.hex, batch.inputs)))

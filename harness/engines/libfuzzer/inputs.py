@@ -75,6 +75,10 @@ class PrivateCorpus:
             self._seen.add(name)
             (folder / name).write_bytes(data)
 
+    def add_unmeasured(self, data: bytes) -> None:
+        """Write an input that may add no coverage, under the name that libFuzzer would give it."""
+        (self.unmeasured / _sha1(data)).write_bytes(data)
+
     def exclude(self, data: bytes) -> None:
         """Keep a failing input out of the next process."""
         name = hashlib.sha256(data).hexdigest()
@@ -108,7 +112,7 @@ class PrivateCorpus:
         """Hand a file that libFuzzer has written to the supervisor, if it is complete."""
         with contextlib.suppress(FileNotFoundError):  # libFuzzer has found a smaller input
             data = path.read_bytes()
-            if hashlib.sha1(data, usedforsecurity=False).hexdigest() != path.name:
+            if _sha1(data) != path.name:
                 return
             name = hashlib.sha256(data).hexdigest()
             self._published[path.name] = (name, time.monotonic())
@@ -147,6 +151,10 @@ class PrivateCorpus:
             with contextlib.suppress(OSError):  # another run has pruned it
                 if path.is_file():
                     self.add(path.read_bytes(), folder)
+
+
+def _sha1(data: bytes) -> str:
+    return hashlib.sha1(data, usedforsecurity=False).hexdigest()
 
 
 def _sizes_in(folder: pathlib.Path) -> list[int]:

@@ -18,6 +18,8 @@ from fuzzfarm.harness.workers.protocol.messages import INITIAL, Coverage, Measur
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 
+KNOWN_HANG_S: Final = 0.1
+"""The time after which an input is left to the search, once another has hung."""
 _VERDICTS_PER_MESSAGE: Final = 500
 
 
@@ -37,8 +39,9 @@ def new_features(
 
     `seen` holds the features of earlier files, and receives the new ones.
     """
-    lines = Merge(binary, folder, on_poll).run(files)
-    return _added_features(lines, len(files), set() if seen is None else seen)
+    merge = Merge(binary, folder, on_poll)
+    merge.later_limit_s = KNOWN_HANG_S
+    return _added_features(merge.run(files), len(files), set() if seen is None else seen)
 
 
 def _added_features(lines: list[list[bytes]], files: int, seen: set[bytes]) -> list[int | None]:

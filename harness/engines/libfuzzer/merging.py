@@ -20,6 +20,8 @@ class Merge:
         self._control = folder / "merge.txt"
         self.variables = binary.environment(leaks=False)
         self.max_size_bytes = binary.check.max_size_bytes
+        self._limit_s = self.later_limit_s = binary.check.timeout_s
+        """The time that a file gets after another has hung."""
 
     def run(
         self, files: Sequence[pathlib.Path], on_exit: Callable[[], None] = lambda: None
@@ -57,6 +59,8 @@ class Merge:
                 process.read()
                 self._on_poll()
                 if size != (size := control.stat().st_size):
-                    watch, limit_s = Stopwatch(process.pid), binary.check.timeout_s
+                    watch, limit_s = Stopwatch(process.pid), self._limit_s
             process.read()
+            if code is None:
+                self._limit_s = min(self._limit_s, self.later_limit_s)
             return code or 0, process.text

@@ -45,9 +45,9 @@ def end(session: BinarySession) -> Event | None:
     """Kill a stuck process after it has reported its input. Return the report with the stack."""
     process = session.process
     # A thread that is not stuck can still write the input to a file.
-    others = [] if session.shared else sorted(map(int, procfs.threads(process.pid)))[1:]
+    others = [it for it in procfs.threads(process.pid) if it != process.pid]
     with contextlib.suppress(ProcessLookupError):
-        os.kill(others[0] if others else process.pid, signal.SIGABRT)
+        os.kill(others[0] if others and not session.shared else process.pid, signal.SIGABRT)
     until_s = session.clock.read() + ABORT_LIMIT_S
     events: list[Event] = []
     while not events and process.wait(for_events=True) is None and session.clock.read() < until_s:

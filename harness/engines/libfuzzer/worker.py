@@ -5,7 +5,6 @@ from __future__ import annotations
 import collections
 import contextlib
 import functools
-import hashlib
 import math
 import os
 import pathlib
@@ -197,9 +196,7 @@ class _Worker:
             if self._spec.executions >= 0:
                 inputs = inputs[: self._spec.executions - self._executions]
             for data in inputs:
-                (
-                    self._inputs.unmeasured / hashlib.sha1(data, usedforsecurity=False).hexdigest()
-                ).write_bytes(data)
+                self._inputs.add_unmeasured(data)
             self._new_inputs += self._measure_finds()
             self._earlier_executions += len(inputs)
         return batch.own_executions or 1
@@ -289,9 +286,9 @@ class _Worker:
         saved = session.last_input(self._folder)
         if session.shared is None and data is None:
             data = saved
-        if self._verdicts.judge_stall(
-            session, data, event if event and event.data == data else None
-        ):
+        if event is not None and event.data != data:  # the execution has just ended
+            event = None
+        if self._verdicts.judge_stall(session, data, event):
             self._exclude(session, data or b"")
 
     def _exclude(self, session: BinarySession, data: bytes) -> None:
@@ -338,9 +335,8 @@ class _Worker:
         self._verdicts.hand_over(session, [*self._events, *session.read()[2]])
         data, code = session.last_input(self._folder), session.process.wait(0)
         has_failed = code not in (None, _INTERRUPTED) and cause_of(code or 0) not in EXTERNAL
-        if data is not None and (
-            has_failed or (session.shared and session.stalled_s()[0] > SLOW_S)
-        ):
+        is_slow = session.shared is not None and session.stalled_s()[0] > SLOW_S
+        if data is not None and (has_failed or is_slow):
             self._occurrences.announce(data, None)
 
     def _explain_end(self, session: BinarySession, code: int | None) -> None:

@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // These belong to the goroutine that drives the worker.
@@ -83,7 +84,13 @@ func farmAskForTurn(mask []byte) error {
 			return err
 		}
 	}
-	fmt.Fprintln(farmRequests, farmExecutions, farmEdges(mask), farmKept)
+	var cpuNs int64
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var usage syscall.Rusage
+		syscall.Getrusage(who, &usage)
+		cpuNs += usage.Utime.Nano() + usage.Stime.Nano()
+	}
+	fmt.Fprintln(farmRequests, farmExecutions, farmEdges(mask), farmKept, cpuNs/1e6)
 	line, err := farmReplies.ReadString('\n')
 	if err != nil {
 		return err
