@@ -204,8 +204,9 @@ class _Worker:
     def _start(self, own_executions: int, *, is_whole: bool) -> BinarySession:
         spec, binary, inputs = self._spec, self._binary, self._inputs
         flags = {name: binary.flags[name] for name in SEARCH_FLAGS if name in binary.flags}
-        if self._turns is not None:  # as with a custom mutator, whose inputs must not be cut short
-            flags.setdefault("len_control", 0)
+        if self._turns is not None:
+            # The grammar's inputs must not be cut short, nor count for a parent that they lack.
+            flags = {"len_control": 0, "entropic": 0} | flags
         flags |= {"seed": self._chance.randrange(1, 1 << 31), "print_final_stats": 1}
         flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.deterministic)}
         flags |= {"report_slow_units": 1 << 30}

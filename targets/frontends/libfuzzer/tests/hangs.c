@@ -1,0 +1,41 @@
+/* A target that hangs on one input in fifty, in the way that the macro HANG names. */
+#include <pthread.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static void *volatile block;
+static volatile int reached;
+
+void spin(void) {
+  for (;;) reached++;
+}
+
+/* Nearly all of its time is spent with the lock of malloc held. */
+void allocate(void) {
+  for (;;) free(block = calloc(1, 100000));
+}
+
+void doze(void) {
+  for (;;) sleep(100);
+}
+
+void deadlock(void) {
+  static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+  for (;;) pthread_mutex_lock(&lock);
+}
+
+void block_signals(void) {
+  sigset_t all;
+  sigfillset(&all);
+  pthread_sigmask(SIG_BLOCK, &all, NULL);
+  spin();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+  unsigned sum = 0;
+  for (size_t at = 0; at < size; at++) sum += data[at];
+  if (sum % 50 == 1) HANG();
+  return 0;
+}
