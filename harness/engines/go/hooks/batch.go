@@ -12,13 +12,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
 const (
 	// An execution is announced once two looks at this interval have seen it.
 	farmLookInterval = 100 * time.Millisecond
+	// The longest silence of a worker after another has been ended for its silence.
+	farmKnownSilence = 2 * time.Second
 	// The exit codes of control.py.
 	farmPasses = 10
 	farmIsOurs = 11
@@ -29,6 +33,9 @@ var (
 	farmEnvironment = os.Environ()
 	farmPackage, _  = os.Getwd()
 	farmControl     = strings.Split(os.Getenv("FUZZFARM_CONTROL"), "\n")
+
+	farmTimeoutMs, _   = strconv.Atoi(os.Getenv("FUZZFARM_TIMEOUT_MS"))
+	farmLongestSilence = time.Duration(farmTimeoutMs)*time.Millisecond + farmKnownSilence
 
 	farmIsChecked = map[string]bool{}
 	// Whether workers run without the hooks, and whether they have Go's own stack limit.
@@ -65,7 +72,7 @@ func (w *worker) farmFuzz(
 
 // farmRun calls the worker once, and announces the input of an execution that takes long.
 func (w *worker) farmRun(ctx context.Context, entry CorpusEntry, args fuzzArgs) (it farmOutcome) {
-	client, stop, stopped := w.client, make(chan bool), make(chan bool)
+	client, process, stop, stopped := w.client, w.cmd.Process, make(chan bool), make(chan bool)
 	// A worker keeps the latest mask, and decoding it takes longer than a hundred executions.
 	if client == farmMaskHolder && bytes.Equal(args.CoverageData, farmMask) {
 		args.CoverageData = nil
@@ -73,7 +80,7 @@ func (w *worker) farmRun(ctx context.Context, entry CorpusEntry, args fuzzArgs) 
 		farmMaskHolder, farmMask = client, args.CoverageData
 	}
 	go func() {
-		client.farmWatch(w.coordinator, args.Warmup, stop)
+		client.farmWatch(w.coordinator, process, args.Warmup, stop)
 		close(stopped)
 	}()
 	it.entry, it.response, it.isInternal, it.err = client.fuzz(ctx, entry, args)
@@ -82,10 +89,13 @@ func (w *worker) farmRun(ctx context.Context, entry CorpusEntry, args fuzzArgs) 
 	return it
 }
 
-func (wc *workerClient) farmWatch(c *coordinator, isUnchanged bool, stop chan bool) {
+func (wc *workerClient) farmWatch(
+	c *coordinator, process *os.Process, isUnchanged bool, stop chan bool,
+) {
 	ticker := time.NewTicker(farmLookInterval)
 	defer ticker.Stop()
-	var seen, announced int64
+	var seen, announced, writes int64
+	var silence time.Duration
 	for {
 		select {
 		case <-stop:
@@ -97,6 +107,13 @@ func (wc *workerClient) farmWatch(c *coordinator, isUnchanged bool, stop chan bo
 		if count == seen && count != announced {
 			announced = count
 			c.farmAnnounce(wc.farmCurrent(mem, count, isUnchanged))
+		}
+		// The worker's watcher prints during a long execution, unless that cannot be preempted.
+		if silence += farmLookInterval; count != seen || writes != farmOutput.writes.Load() {
+			silence, writes = 0, farmOutput.writes.Load()
+		} else if silence > farmLongestSilence && count > 0 && !farmIsPlain {
+			silence, farmLongestSilence = 0, farmKnownSilence
+			process.Signal(syscall.SIGQUIT)
 		}
 		seen = count
 		wc.memMu <- mem

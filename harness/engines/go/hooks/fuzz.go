@@ -93,13 +93,17 @@ var (
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
-type farmTail struct{ data []byte }
+type farmTail struct {
+	data   []byte
+	writes atomic.Int64
+}
 
 func (tail *farmTail) Write(data []byte) (int, error) {
 	if len(tail.data) > 2*farmOutputBytes {
 		tail.data = append(tail.data[:0], tail.data[len(tail.data)-farmOutputBytes:]...)
 	}
 	tail.data = append(tail.data, data...)
+	tail.writes.Add(1)
 	return len(data), nil
 }
 
@@ -201,7 +205,7 @@ func farmDied(message string) string {
 	if farmFolder == "" {
 		return message
 	}
-	return string(farmOutput.data) + "\n" + message
+	return strings.ReplaceAll(string(farmOutput.data), "fuzzfarm: running\n", "") + "\n" + message
 }
 
 // farmRemember records hangs and overflows, which later workers then end sooner.

@@ -181,7 +181,7 @@ func farmWatch() {
 		if farmResident(&usage) > farmMemory {
 			farmReportMemory()
 		}
-		if ticks%25 == 0 && !*isFuzzWorker {
+		if ticks%10 == 0 {
 			os.Stderr.WriteString("fuzzfarm: running\n")
 		}
 		spent := busy + idle
