@@ -104,13 +104,13 @@ class Replay(_GoProgram):
     _has_run = False
 
     def arguments(self, spec: Spec) -> Sequence[str]:
-        """Put the input in place, and return the command that runs it."""
-        data = pathlib.Path(spec.inputs[0]).read_bytes()
-        (self.testdata / launching.INPUT).write_bytes(edited_files.repaired(data))
+        """Return the command that runs one input, which the module `replay` puts in place."""
+        del spec
         return launching.replay_command(self.settings)
 
     def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
-        arguments = [*_python("replay"), str(spec_file), str(self.package), *self.arguments(spec)]
+        folders = map(str, (self.package, self.testdata))
+        arguments = [*_python("replay"), str(spec_file), *folders, *self.arguments(spec)]
         return Command(arguments, early_start.variables(sys.executable))
 
     def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:

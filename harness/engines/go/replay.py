@@ -1,13 +1,16 @@
 """The sandboxed process that runs one input with the hooks, and without them if it fails.
 
+Given several inputs, it first skips those that pass, all in one process.
 It prints the output and returns the exit code of the run that counts.
 """
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import os
 import pathlib
+import re
 import signal
 import time
 from collections.abc import Callable, Sequence
@@ -15,14 +18,20 @@ from typing import BinaryIO, Final
 
 from fuzzfarm.harness.engines.go import launching
 from fuzzfarm.harness.engines.go.control import Control, GoExecution
-from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.messages import Begun, Progress, Refused
-from fuzzfarm.harness.workers.protocol.spec import read
+from fuzzfarm.harness.workers.protocol.spec import PASSED, read
+from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.support.errors import FarmError
 
 HEARTBEAT_S: Final = 0.5
+SHARED_S: Final = 2.0
+SHARED_MIB: Final = 512
+"""The limits of a process with several inputs. The input that reaches one runs by itself."""
+_BEGUN: Final = re.compile(rb"=== RUN   \w+/%b\d+\n" % launching.INPUT.encode())
+_PASSED: Final = re.compile(rb"--- PASS: \w+/%b(\d+) " % launching.INPUT.encode())
 
 
 def _heartbeat(channel: Channel) -> Callable[[], None]:
@@ -50,9 +59,36 @@ def _first_run(command: Sequence[str], channel: Channel, log: BinaryIO) -> GoExe
                 return GoExecution(code, process.text)
 
 
+def _passing(command: Sequence[str], inputs: Sequence[bytes], testdata: pathlib.Path) -> int:
+    """Return how many inputs at the start of the list pass when one process runs them all."""
+    if not inputs:
+        return 0
+    files = [testdata / f"{launching.INPUT}{number:08}" for number in range(len(inputs))]
+    for file, data in zip(files, inputs, strict=True):
+        file.write_bytes(data)
+    # The last argument is the pattern for one input, which then matches their common prefix.
+    for_all = [*command[:-1], command[-1].removesuffix("$"), "-test.failfast"]
+    output = bytearray()
+    with contextlib.closing(BinaryProcess(for_all, os.environ)) as process:
+        watch = Stopwatch(process.pid)
+        code = None
+        while code is None and watch.read() < SHARED_S and watch.resident_mib < SHARED_MIB:
+            code = process.wait()
+            output += process.read()[0]
+    for file in files:
+        file.unlink()
+    if code != 0:  # Go prints the results only at the end
+        ended = min(len(_BEGUN.findall(output)), len(inputs)) - 1
+        if b"\nPASS\n" in output:  # TestMain has failed, for example for a leak of any input
+            ended = 0
+        return _passing(command, inputs[: max(ended, 0)], testdata)
+    passed = {int(number) for number in _PASSED.findall(output)}
+    return next(number for number in itertools.count() if number not in passed)
+
+
 def main(arguments: list[str]) -> int:
-    """Run `SPEC-FILE FOLDER BINARY FLAG...`, with the output on the statistics pipe."""
-    spec_file, folder, *command = arguments
+    """Run `SPEC-FILE FOLDER TESTDATA BINARY FLAG...`, with the output on the statistics pipe."""
+    spec_file, folder, testdata, *command = arguments
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(spec_file))
@@ -60,8 +96,12 @@ def main(arguments: list[str]) -> int:
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
     os.chdir(folder)
+    inputs = [edited_files.repaired(pathlib.Path(it).read_bytes()) for it in spec.inputs]
     with os.fdopen(spec.stats_fd, "wb", closefd=False) as log:
         try:
+            passed = _passing(command, inputs[:-1], pathlib.Path(testdata))
+            pathlib.Path(spec.folder, PASSED).write_text(str(passed), encoding="ascii")
+            pathlib.Path(testdata, launching.INPUT).write_bytes(inputs[passed])
             run = _first_run(command, channel, log)
         except FarmError as error:
             channel.send(Refused(f"{spec.job}: {error}", error.exit_code))

@@ -39,6 +39,8 @@ enum {
   RECENT_BLOCKS = 1 << 16,
   LEAK_SITES = 1 << 16,
   LEAK_FRAMES = 12, /* enough to get past the layers of Rust's and C++'s containers */
+  SHORT_FRAMES = 2,  /* ASan records so many frames without unwinding */
+  DEEP_EXECUTIONS = 500,
   MAX_LEAKED_FILES = 200,
   INPUTS_PER_FORK = 100,
   TICK_MS = 10,
@@ -74,7 +76,7 @@ static struct {
   uintptr_t mode, events, shared, requests, capacity, timeout_ms, finds_leaks, reports_signals;
   uintptr_t mutate, sanitizer_start, sanitizer_end;
   uintptr_t driver, coverage, clear_counters, reset_depth, access_error;
-  uintptr_t unpoison, skipped_frames, install_hooks, find_block, stack_id, stored_stack;
+  uintptr_t unpoison, skipped_frames, install_hooks, find_block, stack_id, stored_stack, stack_depth;
   uintptr_t segv_handler, upstream_handler, fatal_handlers[4];
 } settings;
 
@@ -346,6 +348,14 @@ static void watch_allocations(void) {
   if (install) install(on_malloc, on_free);
 }
 
+/* ASan records the stack of each malloc and free, which can take a third of the time. Only a leak
+ * needs it here, so the stacks are short unless a block has recently outlived its execution. */
+static uint64_t deep_until = DEEP_EXECUTIONS;
+
+static void set_stack_depth(uint32_t frames) {
+  if (settings.stack_depth) *(volatile uint32_t *)(base + settings.stack_depth) = frames;
+}
+
 /* Reports where the oldest block that outlived the execution was allocated. It may belong to a
  * cache, so each site is reported only at its 1st, 2nd, 4th, 8th... occurrence. */
 static void report_survivor(void) {
@@ -526,10 +536,21 @@ static int run_guarded(const uint8_t *data, size_t size) {
   } else {
     is_running = 1;
     result = target(data, size);
+    if (allocated > freed) {
+      int was_short = settings.stack_depth && shared->executions > deep_until;
+      deep_until = shared->executions + DEEP_EXECUTIONS;
+      if (was_short) { /* libFuzzer's own leak check repeats the input, too */
+        set_stack_depth(LEAK_FRAMES);
+        remember_input();
+        allocated = freed = ticked_execution = 0;
+        target(data, size);
+      }
+    }
     is_running = 0;
     if (ticked_execution == shared->executions && ticks * TICK_MS > shared->slowest_ms)
       shared->slowest_ms = ticks * TICK_MS;
     if (allocated > freed) report_survivor();
+    if (shared->executions >= deep_until) set_stack_depth(SHORT_FRAMES);
     remember_input();
   }
   shared->is_running = 0;

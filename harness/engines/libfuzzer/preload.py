@@ -34,8 +34,9 @@ _SANITIZER: Final = (
     "_ZN6__asan22FindHeapChunkByAddressEm",
     "_ZNK6__asan13AsanChunkView15GetAllocStackIdEv",
     "_ZN11__sanitizer13StackDepotGetEj",
+    "_ZN6__asanL19malloc_context_sizeE",
 )
-"""The functions with which the library cleans the stack and locates leaks."""
+"""The symbols with which the library cleans the stack and locates leaks."""
 _HANDLERS: Final = (
     "_ZN6fuzzerL11SegvHandlerEiP9siginfo_tPv",
     "_ZN6fuzzerL21upstream_segv_handlerE",
