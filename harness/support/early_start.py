@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Mapping, Sequence
 
 from fuzzfarm.targets.support import descriptors
 from fuzzfarm.targets.support.platform import host
@@ -39,6 +40,12 @@ _RANDOM = int.from_bytes(os.urandom(7)) | 1 << 56
 def command(module: str, *arguments: str, python: str = sys.executable) -> list[str]:
     """Return the command of a child that calls the function `main` of a module."""
     return [python, "-P", "-c", CODE, module, *arguments]
+
+
+def with_variables(words: Sequence[str], further: Mapping[str, str]) -> list[str]:
+    """Return a `command` that sets variables itself, so that it can still share a template."""
+    start = len(command("")) - 1
+    return [*words[:start], *map("=".join, further.items()), *words[start:]]
 
 
 def use_template(*, at_once: bool = False, has_many_children: bool = False) -> None:

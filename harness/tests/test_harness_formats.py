@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import pathlib
+import random
 import subprocess
 import sys
 
 import pytest
 
+from fuzzfarm.harness.engines.libfuzzer.engine import NO_PRELOAD
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning import code_options, unmatched_settings
 from fuzzfarm.harness.planning.request import RunRequest
@@ -31,6 +33,19 @@ int LLVMFuzzerTestOneInput(const char *data, size_t size) {
     return 0;
 }
 """
+# More brackets are new coverage. It fails on an input that its flags should have prevented.
+BRACKETS = """#include <stdlib.h>
+static volatile int reached;
+int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+    if (size > 300) abort();
+    for (size_t at = 0; at < size; at++) {
+        if (data[at] < 0) abort();
+        if (data[at] == '[') reached++;
+        if (data[at] == '{') reached += 2;
+    }
+    return 0;
+}
+"""
 GO = """package loader
 
 import (
@@ -47,6 +62,24 @@ func load(text string) {
 func FuzzBytes(f *testing.F) { f.Fuzz(func(t *testing.T, data []byte) { load(string(data)) }) }
 func FuzzText(f *testing.F) { f.Fuzz(func(t *testing.T, text string) { load(text) }) }
 func FuzzPair(f *testing.F) { f.Fuzz(func(t *testing.T, text string, n int) { load(text) }) }
+"""
+GO_JSON = """package loader
+
+import "testing"
+
+var reached int
+
+func FuzzJSON(f *testing.F) {
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for _, char := range data {
+			if char == '[' {
+				reached++
+			} else if char == '{' {
+				reached += 2
+			}
+		}
+	})
+}
 """
 RUST = """#![no_main]
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
@@ -67,11 +100,13 @@ FILES = {
     **rust_server.files(("frame", "header")),
     "fuzz/fuzz_targets/frame.rs": RUST,
     "load.c": C,
+    "brackets.c": BRACKETS,
     "loader/go.mod": "module example.test/loader\n\ngo 1.22\n",
     "loader/loader_test.go": GO,
     HARNESS: PYTHON,
     "pyproject.toml": "",
 }
+RESP_SEEDS = [it for it in formats.FORMATS["resp"].seed_inputs() if 0 < len(it) <= 4096]
 BRIEFLY = ("--jobs", "1", "--executions", "2500")
 
 
@@ -98,18 +133,34 @@ def seeds_of(job):
     return {path.read_bytes() for path in job.seeds.iterdir()}
 
 
-def compile_c():
+def compile_c(name="load"):
     require("clang")
-    subprocess.run(["clang", "-g", "-fsanitize=fuzzer,address", "load.c", "-o", "load"], check=True)
+    subprocess.run(
+        ["clang", "-g", "-fsanitize=fuzzer,address", f"{name}.c", "-o", name], check=True
+    )
+
+
+def use_go(farm):
+    require("go")
+    farm.variables.update(
+        json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
+    )
+
+
+def generated(name):
+    rng = random.Random(0)
+    return [formats.FORMATS[name].mutate(b"", 4096, rng) for _ in range(200)]
 
 
 @pytest.mark.nightly
-def test_every_format_has_many_samples_which_are_the_same_in_each_process(farm):
-    code = f"""import hashlib, {formats.__name__} as formats
-for name in formats.FORMATS:
-    samples = formats.samples(name, 4096)
-    assert len(samples) > 500, name
-    print(name, hashlib.sha256(repr(samples).encode()).hexdigest())
+def test_every_format_makes_many_inputs_which_are_the_same_in_each_process(farm):
+    code = f"""import hashlib, random, {formats.__name__} as formats
+for name, form in formats.FORMATS.items():
+    rng = random.Random(0)
+    made = [form.mutate(b"", 4096, rng) for _ in range(1000)]
+    made += [form.mutate(data, 4096, rng) for data in made]
+    assert len(set(made)) > 500, name
+    print(name, hashlib.sha256(repr(made).encode()).hexdigest())
 """
     first, second = (
         subprocess.check_output(
@@ -127,10 +178,10 @@ def test_mysql_packets_are_wire_bytes_and_mysql_is_text():
             data = data[4 + size :]
         return not data
 
-    packets = formats.samples("mysql-packets", 4096)
+    packets = generated("mysql-packets")
     assert sum(map(is_framed, packets)) > len(packets) / 2
     assert any(data[3:11].upper() == b"\x00\x03SELECT" for data in packets)
-    assert not any(map(is_framed, formats.samples("mysql", 4096)))
+    assert not any(map(is_framed, generated("mysql")))
 
 
 @pytest.mark.integration
@@ -140,7 +191,7 @@ def test_a_format_adds_to_the_own_seeds_and_words_and_keeps_the_corpus(farm):
     pathlib.Path("python/fuzz_load_seed_corpus/one").write_bytes(b"my seed")
     plain, job = job_of(farm), job_of(farm, format=["resp"])
     assert job.corpus == plain.corpus
-    assert seeds_of(job) == {b"my seed", *formats.samples("resp", 4096)}
+    assert seeds_of(job) == {b"my seed", *RESP_SEEDS}
     assert set(dictionaries.read(job.dictionary)) == {b"mine", *formats.words_of("resp")}
     assert job.dictionary.is_relative_to(farm.home)
     assert job.seeds.is_relative_to(farm.home)
@@ -148,8 +199,7 @@ def test_a_format_adds_to_the_own_seeds_and_words_and_keeps_the_corpus(farm):
 
 def test_the_samples_respect_the_flags(farm):
     job = job_of(farm, format=["resp"], max_len=["20"], only_ascii=["1"])
-    assert max(map(len, seeds_of(job))) == 20
-    assert all(data.isascii() for data in seeds_of(job))
+    assert seeds_of(job) == {it for it in RESP_SEEDS if len(it) <= 20 and it.isascii()} != set()
     assert dictionaries.read(job.dictionary) == formats.words_of("resp")
 
 
@@ -205,7 +255,7 @@ def test_a_mistake_gets_one_line(farm, entries, text, given, message):
 @pytest.mark.parametrize(("function", "kind"), [("FuzzBytes", "[]byte"), ("FuzzText", "string")])
 def test_go_gets_corpus_files_with_the_type_of_the_argument(farm, function, kind):
     subject = describing.describe(f"loader?format=resp&func={function}")
-    expected = [((kind, data),) for data in formats.samples("resp", 4096)]
+    expected = [((kind, data),) for data in RESP_SEEDS]
     assert [*map(values.read, seeds.collect(subject))] == expected
 
 
@@ -230,16 +280,48 @@ def test_a_generated_input_finds_a_crash_that_replays_and_leaves_no_file(farm, n
     elif name == "./fuzz:frame":
         require("cargo", "clang")
     elif name != HARNESS:
-        require("go")
-        farm.variables.update(
-            json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
-        )
+        use_go(farm)
     rust_server.commit(farm.project, "start")
     done = farm.fuzz("run", name, "--format", "wasm", *BRIEFLY)
     assert done.code == 1, done.stderr
     (crash,) = farm.crashes
     assert "matches the stored crash" in farm.fuzz("replay", crash, name).stdout
     assert rust_server.git(farm.project, "status", "--short") in ("", "?? fuzz/Cargo.lock\n")
+
+
+@pytest.mark.parametrize(
+    "way",
+    [
+        pytest.param("library", marks=pytest.mark.integration),
+        pytest.param("no library", marks=pytest.mark.nightly),
+        pytest.param("go", marks=pytest.mark.nightly),
+    ],
+)
+def test_the_grammar_takes_turns_that_repeat_and_keeps_only_new_coverage(farm, tmp_path, way):
+    if way == "go":
+        use_go(farm)
+        named = ["./loader:FuzzJSON"]
+        pathlib.Path("loader/json_test.go").write_text(GO_JSON)
+    else:
+        compile_c("brackets")
+        named = ["./brackets", "-max_len=300", "-only_ascii=1"]
+    if way == "no library":
+        farm.variables[NO_PRELOAD] = "1"
+    results = []
+    for home in ("first", "second"):
+        run = Farm(tmp_path / home, farm.project)
+        run.variables.update(farm.variables)
+        options = ("--format", "json", "--jobs", "1", "--seed", "1", "--executions", "30000")
+        done = run.fuzz("run", *named, *options)
+        assert done.code == 0, done.stdout + done.stderr
+        (finished,) = run.said("JobFinished")
+        results.append(
+            {it["name"]: (it["executions"], it["inputs"]) for it in finished["strategies"]}
+        )
+        assert 0 < len(run.said("InputKept")) < 500
+    assert results[0] == results[1]
+    assert all(results[0][name][0] > 200 for name in ("native", "grammar", "generation"))
+    assert results[0]["grammar"][1] + results[0]["generation"][1] > 0
 
 
 @pytest.mark.nightly

@@ -1,4 +1,4 @@
-"""Starts a child process: `python -m fuzzfarm.harness.workers MODULE ARGUMENT...`."""
+"""Starts a child process: `python -m fuzzfarm.harness.workers [NAME=VALUE...] MODULE ARGUMENT...`."""
 
 from __future__ import annotations
 
@@ -17,6 +17,9 @@ def main(arguments: list[str]) -> int:
         from fuzzfarm.targets.support.processes import template_server
 
         arguments = template_server.serve(arguments[1:])
+    while "=" in arguments[0]:  # see `early_start.with_variables`
+        name, _, value = arguments.pop(0).partition("=")
+        os.environ[name] = value
     if "FUZZ_UNSANITIZED_VARIABLES" in os.environ:  # `sanitizer.ORIGINAL`, without its imports
         importlib.import_module("fuzzfarm.harness.workers.sanitizer").begin()
     try:

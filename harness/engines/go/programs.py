@@ -78,7 +78,7 @@ class _GoProgram(ExternalProgram):
         weakref.finalize(self, shutil.rmtree, self.root, ignore_errors=True)
         self.package, self.testdata = mirror.create(self.settings, self.root)
         arguments, variables = self._launch(spec, spec_file)
-        return Command(arguments, {**variables, **self.variables(spec)})
+        return Command(early_start.with_variables(arguments, self.variables(spec)), variables)
 
     def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         return super().command(spec, spec_file)
@@ -199,7 +199,8 @@ class Fuzzer(_GoProgram):
         if not self.settings.has_hooks:
             self._progress = self._progress._replace(note=NO_GRAMMAR.format("it needs the hooks"))
         feeder = [*_python("feeding"), str(spec_file.absolute()), name, str(self._cache)]
-        return Command(arguments, {**variables, "FUZZFARM_FEEDER": "\n".join(feeder)})
+        further = {"FUZZFARM_FEEDER": "\n".join(feeder)}
+        return Command(early_start.with_variables(arguments, further), variables)
 
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
