@@ -28,7 +28,7 @@ FIRST_COUNT: Final = 16
 """The executions in a strategy's first turn. Each later one has at most four times as many."""
 MOST_BYTES: Final = 1 << 20
 """The size of the inputs of one turn, with four bytes for the length of each."""
-_OWN_S: Final = 50e-6
+_OWN_S: Final = 25e-6
 _GRAMMAR_S: Final = 400e-6
 """The cost of an execution in a run that counts its work, without and with the grammar."""
 
@@ -72,7 +72,7 @@ class GrammarTurns:
         self._parents: list[bytes] = []
         self._scheduler = scheduler.Scheduler(
             [
-                Strategy(OWN, lambda _: self._leave_to_fuzzer(), 4, 0.2),
+                Strategy(OWN, lambda _: self._leave_to_fuzzer(), 6, 0.2),
                 Strategy("grammar", lambda _: self._mutate_parents(), 2, 0.03),
                 # From nothing, a grammar reaches far more code than any mutation.
                 Strategy("generation", lambda _: self._make(bytes), 1, 0.02, head_start_s=0.5),

@@ -1,4 +1,4 @@
-"""Starts a child process: `python -m fuzzfarm.harness.workers [NAME=VALUE...] MODULE ARGUMENT...`."""
+"""Starts a child: `python -m fuzzfarm.harness.workers [NAME=VALUE...] MODULE ARGUMENT...`."""
 
 from __future__ import annotations
 

@@ -63,7 +63,7 @@ class CommonSettings(Settings):
     seeds: Sequence[str] = ()
     """The folders and zip files with the user's own seeds."""
     format: str = ""
-    """The name of the built-in format whose seeds and words are added to the user's own."""
+    """The name of the built-in format that adds its seeds, its words and its grammar."""
     flags: Mapping[str, int] | None = None
     """libFuzzer's flags, or None if the subject takes none."""
     companions_of: str = ""

@@ -213,7 +213,7 @@ class Fuzzer(_GoProgram):
             "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
             "FUZZFARM_SEED": str(spec.seed),
-            "FUZZFARM_STEADY": "1" * spec.deterministic,
+            "FUZZFARM_STEADY": "1" * (not defers),
             "FUZZFARM_MEASURE": "1" * self.measures_all,
         }
 
