@@ -264,6 +264,27 @@ def test_growing_memory_is_limited(farm, build):
 
 
 @pytest.mark.integration
+def test_two_leaks_stay_apart_after_many_inputs_that_leak_nothing(farm):
+    require("clang")
+    source = """#include <stdlib.h>
+static void *volatile block;
+static void *inner(void) { return malloc(8); }
+static void *outer(void) { return inner(); }
+static void first(void) { block = outer(), block = 0; }
+static void second(void) { block = outer(), block = 0; }
+int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+    if (size == 700) first();
+    if (size == 1400) second();
+    return 0;
+}"""
+    command = ["clang", "-g", "-O0", SANITIZED, "-x", "c", "-", "-o", "../leaks"]
+    subprocess.run(command, input=source.encode(), check=True)
+    install(farm, farm.project.parent / "leaks", *(b"a" * size for size in range(1, 1401)))
+    assert run(farm, 1401).code == 1
+    assert len(farm.crashes) == 2
+
+
+@pytest.mark.integration
 def test_a_lock_that_stays_held_is_no_hang(farm, build):
     install(farm, build("-DLOCKED"), b"plain", NULL)
     done = run(farm, 100)
