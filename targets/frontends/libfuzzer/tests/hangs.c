@@ -12,9 +12,12 @@ void spin(void) {
   for (;;) reached++;
 }
 
-/* Nearly all of its time is spent with the lock of malloc held. */
+/* Much of its time is spent with the lock of malloc held, which small blocks would not need. */
 void allocate(void) {
-  for (;;) free(block = calloc(1, 100000));
+  for (;;) {
+    free(block = malloc(5000));
+    for (int turn = 0; turn < 8; turn++) reached++;
+  }
 }
 
 void doze(void) {

@@ -263,25 +263,23 @@ def test_growing_memory_is_limited(farm, build):
     assert any("out-of-memory in hoard" in event["title"] for event in farm.said("CrashFound"))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 def test_two_leaks_stay_apart_after_many_inputs_that_leak_nothing(farm):
     require("clang")
-    source = """#include <stdlib.h>
-static void *volatile block;
-static void *inner(void) { return malloc(8); }
-static void *outer(void) { return inner(); }
-static void first(void) { block = outer(), block = 0; }
-static void second(void) { block = outer(), block = 0; }
-int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+    source = """#include <vector>
+struct Kept { union { std::vector<char> bytes; }; Kept() : bytes() {} ~Kept() {} };
+static void first() { Kept().bytes.resize(8); }
+static void second() { Kept().bytes.resize(8); }
+extern "C" int LLVMFuzzerTestOneInput(const char *data, std::size_t size) {
     if (size == 700) first();
     if (size == 1400) second();
     return 0;
 }"""
-    command = ["clang", "-g", "-O0", SANITIZED, "-x", "c", "-", "-o", "../leaks"]
-    subprocess.run(command, input=source.encode(), check=True)
+    pathlib.Path("leaks.cc").write_text(source)
+    subprocess.run(["clang++", "-g", "-O0", SANITIZED, "leaks.cc", "-o", "../leaks"], check=True)
     install(farm, farm.project.parent / "leaks", *(b"a" * size for size in range(1, 1401)))
     assert run(farm, 1401).code == 1
-    assert len(farm.crashes) == 2
+    assert sorted(functions(farm)) == ["first", "second"]
 
 
 @pytest.mark.integration
