@@ -10,6 +10,7 @@ import configparser
 import contextlib
 import dataclasses
 import pathlib
+import string
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
@@ -40,6 +41,9 @@ SEARCH_FLAGS: Final = (
 LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
 FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
 """The libFuzzer flags that belong to one fuzz target, and not to the run."""
+_ASCII: Final = bytes(code if chr(code) in string.printable else ord(" ") for code in range(128))
+PRINTABLE: Final = _ASCII * 2
+"""The translation of libFuzzer's `-only_ascii`: it drops the top bit, and blanks control codes."""
 NEEDLESS_FLAGS: Final = frozenset(
     """ignore_crashes ignore_timeouts ignore_ooms print_final_stats verbosity close_fd_mask reload
     print_funcs print_pcs report_slow_units create_missing_dirs""".split()  # noqa: SIM905 - shorter
@@ -145,8 +149,10 @@ def format_samples(subject: Subject) -> Iterator[bytes]:
     flags = settings.flags or {}
     if settings.format:
         # A longer sample would raise the length of all inputs, which slows the search down.
-        samples = formats.samples(settings.format, flags.get("max_len") or USUAL_BYTES)
-        yield from (data for data in samples if data.isascii() or not flags.get("only_ascii"))
+        longest = flags.get("max_len") or USUAL_BYTES
+        samples = formats.FORMATS[settings.format].seed_inputs()
+        short = (data for data in samples if 0 < len(data) <= longest)
+        yield from (data for data in short if data.isascii() or not flags.get("only_ascii"))
 
 
 def own_seeds(subject: Subject) -> Iterator[bytes]:

@@ -93,13 +93,17 @@ var (
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
-type farmTail struct{ data []byte }
+type farmTail struct {
+	data   []byte
+	writes atomic.Int64
+}
 
 func (tail *farmTail) Write(data []byte) (int, error) {
 	if len(tail.data) > 2*farmOutputBytes {
 		tail.data = append(tail.data[:0], tail.data[len(tail.data)-farmOutputBytes:]...)
 	}
 	tail.data = append(tail.data, data...)
+	tail.writes.Add(1)
 	return len(data), nil
 }
 
@@ -155,7 +159,7 @@ func farmDeadline(usual time.Duration) time.Duration {
 
 // farmBeginBatch runs in the worker before each batch of executions.
 func farmBeginBatch(args fuzzArgs) {
-	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil) && farmIsEarly())
+	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil || args.FarmIsFed) && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
@@ -201,7 +205,7 @@ func farmDied(message string) string {
 	if farmFolder == "" {
 		return message
 	}
-	return string(farmOutput.data) + "\n" + message
+	return strings.ReplaceAll(string(farmOutput.data), "fuzzfarm: running\n", "") + "\n" + message
 }
 
 // farmRemember records hangs and overflows, which later workers then end sooner.
@@ -349,12 +353,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 	status := farmNext
 	status.Executions, status.Found, status.Warming = c.count, c.interestingCount, c.warmupRun()
 	status.Seeds, status.SeedsRun = farmSeeds, c.warmupInputCount-c.warmupInputLeft
-	for _, counter := range c.coverageMask {
-		if counter != 0 {
-			status.Edges++
-		}
-	}
-	status.Features = countBits(c.coverageMask)
+	status.Edges, status.Features = farmEdges(c.coverageMask), countBits(c.coverageMask)
 	line, _ := json.Marshal(status)
 	fmt.Fprintf(c.opts.Log, "fuzzfarm: %s\n", line)
 	if !status.Warming && os.Getenv("FUZZFARM_MEASURE") != "" {

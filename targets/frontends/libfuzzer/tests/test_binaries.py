@@ -263,6 +263,25 @@ def test_growing_memory_is_limited(farm, build):
     assert any("out-of-memory in hoard" in event["title"] for event in farm.said("CrashFound"))
 
 
+@pytest.mark.nightly
+def test_two_leaks_stay_apart_after_many_inputs_that_leak_nothing(farm):
+    require("clang")
+    source = """#include <vector>
+struct Kept { union { std::vector<char> bytes; }; Kept() : bytes() {} ~Kept() {} };
+static void first() { Kept().bytes.resize(8); }
+static void second() { Kept().bytes.resize(8); }
+extern "C" int LLVMFuzzerTestOneInput(const char *data, std::size_t size) {
+    if (size == 700) first();
+    if (size == 1400) second();
+    return 0;
+}"""
+    pathlib.Path("leaks.cc").write_text(source)
+    subprocess.run(["clang++", "-g", "-O0", SANITIZED, "leaks.cc", "-o", "../leaks"], check=True)
+    install(farm, farm.project.parent / "leaks", *(b"a" * size for size in range(1, 1401)))
+    assert run(farm, 1401).code == 1
+    assert sorted(functions(farm)) == ["first", "second"]
+
+
 @pytest.mark.integration
 def test_a_lock_that_stays_held_is_no_hang(farm, build):
     install(farm, build("-DLOCKED"), b"plain", NULL)
