@@ -20,7 +20,7 @@ from fuzzfarm.harness.planning.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MECHANISM
-from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery import attached_servers, seed_settings
 from fuzzfarm.targets.discovery.other_languages import language_at
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
@@ -142,8 +142,12 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     for mistake in mistakes:
         warn(f"left out: {mistake.error}")
     libfuzzer_arguments.require_use(request.libfuzzer, jobs)
+    for job in jobs:
+        seed_settings.require_folders(job.selected)
     if not for_nodes:  # each node does this for itself
         jobs = _for_this_machine(jobs, request, warn, is_replay=arguments.runs == 0)
+        if arguments.runs != 0:
+            _harvest(jobs)
         if arguments.runs:
             executions = _with_whole_corpus(arguments.runs, home, jobs, seeds)
 
@@ -275,6 +279,13 @@ def with_recordings(jobs: list[Job], warn: Callable[[str], object]) -> list[Job]
     from fuzzfarm.harness.jobs import recordings  # most runs do without it
 
     return recordings.applied(jobs, warn)
+
+
+@progress.phase("reading the tests for seeds")
+def _harvest(jobs: Sequence[Job]) -> None:
+    """Fill the cache of each job's harvest, which would otherwise take time from its budget."""
+    for job in jobs:
+        _ = job.harvest
 
 
 def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]:

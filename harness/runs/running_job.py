@@ -78,6 +78,9 @@ class RunningJob:
     history: JobHistory | None = None
     load_s = 0.0
     """See `Spec`. It is 0 in a run with a number of executions, which includes all inputs."""
+    harvest: tuple[str, ...] = ()
+    harvest_s = 0.0
+    """See `Spec`."""
     owes_seeds = False
     """Whether some seeds are the project's own, so that the job is tested only after all."""
     _open_crashes: tuple[str, ...] = ()
@@ -194,6 +197,8 @@ class RunningJob:
             code=history.code if history else "",
             is_changed=is_changed and self.start_s is None,
             seeds=(str(self.seeds_folder),),
+            harvest=self.harvest,
+            harvest_s=self.harvest_s,
             inputs=self._due_large_seeds(),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),

@@ -63,12 +63,21 @@ class CommonSettings(Settings):
     seeds: Sequence[str] = ()
     """The folders and zip files with the user's own seeds."""
     format: str = ""
-    """The name of the built-in format whose seeds and words are added to the user's own."""
+    """The name of the built-in format that adds its seeds, its words and its grammar."""
     flags: Mapping[str, int] | None = None
     """libFuzzer's flags, or None if the subject takes none."""
     companions_of: str = ""
     """The path next to which seeds, a dictionary and options are looked for."""
     has_mutator: bool = False
+    harness: str = ""
+    """The name of the harness, if the subject is one."""
+    seeds_in_code: str = ""
+    """The call with which the harness adds seeds itself."""
+    module: str = ""
+    qualname: str = ""
+    """The function or class in `module`, if the subject is one."""
+    entry: str = ""
+    """The function that a harness in Python tests."""
     binary: str = ""
     build: str = ""
     """A reference to the function that builds the binary, if fuzzfarm builds it."""

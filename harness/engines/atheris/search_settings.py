@@ -15,9 +15,10 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 from fuzzfarm.harness.workers.instrumentation.coverage import Counters
 from fuzzfarm.targets.support.libraries import atheris_internals
-from fuzzfarm.targets.toolkit import dictionaries, vocabulary
+from fuzzfarm.targets.toolkit import dictionaries, formats, mutator_errors, vocabulary
 from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.generation.fields import Split
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.references import load
@@ -42,11 +43,13 @@ class SearchSettings:
         self._check = loaded.check if isinstance(loaded.check, Fuzz) else Fuzz("", "")
         self._harness = harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
         self._flags = harness.flags if harness else {}
+        self._harvest = [pathlib.Path(path).read_bytes() for path in spec.harvest]
         self.max_size = loaded.check.max_size_bytes
         """The size of the largest input that is kept."""
         if loaded.subject.described is not None and loaded.inputs.collect:
             seeds = (entry for folder in spec.seeds for entry in pathlib.Path(folder).iterdir())
-            sizes = (it.stat().st_size + ENCODING_BYTES for it in seeds)
+            sizes = [it.stat().st_size for it in seeds] + [*map(len, self._harvest)]
+            sizes = [size + ENCODING_BYTES for size in sizes]
             self.max_size = min(companions.max_len(self._flags, sizes), self.max_size)
         if spec.deterministic and loaded.subject.of_target:
             # A few long inputs would take most of a gate's time. The long seeds still run once.
@@ -87,18 +90,23 @@ class SearchSettings:
         # Without a clock, nothing would keep a large input from looking like a hang.
         is_limited = spec.deterministic or bool(self._flags.get("max_len"))
         grows = not (is_limited or search.subject.is_ascii or 0 <= spec.executions < SHORT_RUN)
+        grammar = loaded.mutate
+        if self._harness and (name := CommonSettings.of_subject(loaded.subject).format):
+            grammar = mutator_errors.forgiving(formats.FORMATS[name].mutate)
         # A server runs too few inputs per second to wait for longer ones.
-        len_control = LEN_CONTROL if loaded.mutate is None and server is None else 0
+        len_control = LEN_CONTROL if grammar is None and server is None else 0
         return Setup(
             bytewise=libfuzzer_host.mutations()
             if sys_monitoring.has_atheris()
             else ByteMutator(search.rng, self.words, search.pool.texts),
             own=loaded.own,
-            seeds=seeds,
+            seeds=[*seeds, *self._harvest],
+            harvest=self._harvest,
+            harvest_s=spec.harvest_s,
             dictionary=self._entries,
             len_control=self._flags.get("len_control", len_control),
             depth=max(self._flags.get("mutate_depth", 5), 1),
-            grammar=loaded.mutate,
+            grammar=grammar,
             trusts_grammar=self._check.rarely_blurred,
             harness=self._harness,
             report_operands=atheris_internals.report_comparison,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from fuzzfarm.harness.engines.byte_mutation import literals
 from fuzzfarm.harness.engines.byte_mutation.fragments import Fragments
 from fuzzfarm.harness.engines.byte_mutation.growth import GrowthSearch
+from fuzzfarm.harness.engines.byte_mutation.harvested import Harvested
 from fuzzfarm.harness.engines.byte_mutation.length_control import LengthControl
 from fuzzfarm.harness.engines.byte_mutation.loop import Mutation, Search
 from fuzzfarm.harness.engines.byte_mutation.operands import Operands
@@ -44,6 +45,9 @@ class Setup:
     own: tuple[str, ...] = ()
     """The prefixes of the subject's modules."""
     seeds: Sequence[bytes] = ()
+    harvest: Sequence[bytes] = ()
+    """Those of the seeds that have not run yet, because they are only guesses."""
+    harvest_s: float = 0.0
     dictionary: Sequence[bytes] = ()
     len_control: int = 0
     depth: int = 5
@@ -111,10 +115,11 @@ def _mutations(search: Search, setup: Setup) -> Iterator[Strategy]:
     if setup.grammar is not None:
         own = TargetMutator(setup.grammar, setup.bytewise, rng)
         least = 0.6 if setup.trusts_grammar else 0.3
-        yield Strategy("grammar", _chains(search, own.mutate, 3, 1), 4, least)
-        yield Strategy("blurred grammar", _chains(search, own.blur, 2, 1), 3 * scale, 8 * floor)
-        yield Strategy("generation", _chains(search, own.generate, 1, 1), 1, 0.03)
-    elif setup.harness is not None and setup.harness.crossover is not None:
+        whole = 0 if setup.harness else 1  # a harness may read the text as one of several values
+        yield Strategy("grammar", _chains(search, own.mutate, 3, whole), 4, least)
+        yield Strategy("blurred grammar", _chains(search, own.blur, 2, whole), 3 * scale, 8 * floor)
+        yield Strategy("generation", _chains(search, own.generate, 1, whole), 1, 0.03)
+    if setup.harness is not None and setup.harness.crossover is not None:
         cross = HarnessMutator(search, setup.harness, setup.report_operands).cross
         yield Strategy("harness crossover", _chains(search, cross, 1, 1))
     words, recombiner = Words(rng, setup.own, setup.dictionary), Recombiner(rng, search.pool.texts)
@@ -132,6 +137,9 @@ def _stages(search: Search, setup: Setup) -> Iterator[Strategy]:
     scale = 0.1 if setup.trusts_grammar else 0.4 if setup.grammar else 1.0
     fragments, values = Fragments(search), ValueMutations(search)
     examples = WholeValues(search, setup.seeds, setup.dictionary)
+    if setup.harvest:
+        harvested = Harvested(search, setup.harvest)
+        yield Strategy("harvest", harvested.step, 6, 0.0, harvested.is_ready, setup.harvest_s)
     yield Strategy("fragments", fragments.step, 1.5 * scale, is_ready=fragments.is_ready)
     yield Strategy("values", values.step, 1, 0.03, values.is_ready)
     yield Strategy("examples", examples.step, 6, 0.1, examples.is_ready)

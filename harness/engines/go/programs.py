@@ -35,6 +35,7 @@ from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit import caveats, dictionaries, remarks
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 _PREFIX: Final = "initial-"
 DEFER_S: Final = 3.0
@@ -43,6 +44,9 @@ HOOKS_OFF: Final = (
     "an input failed only under fuzzfarm's hooks or with GOMAXPROCS=1, and is no crash; the worker "
     "went on as under go test -fuzz, without the dictionary and the limits"
 )
+NO_GRAMMAR: Final = "the grammar of the format makes no inputs, because {}"
+_HARVEST: Final = "harvest-"
+"""The mark of the files from the project's tests. It sorts them last, and the hooks look for it."""
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
 _BASELINE: Final = re.compile(r"fuzz: elapsed: \S+, gathering baseline coverage: (\d+)/(\d+) ")
@@ -76,7 +80,7 @@ class _GoProgram(ExternalProgram):
         weakref.finalize(self, shutil.rmtree, self.root, ignore_errors=True)
         self.package, self.testdata = mirror.create(self.settings, self.root)
         arguments, variables = self._launch(spec, spec_file)
-        return Command(arguments, {**variables, **self.variables(spec)})
+        return Command(early_start.with_variables(arguments, self.variables(spec)), variables)
 
     def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         return super().command(spec, spec_file)
@@ -102,13 +106,13 @@ class Replay(_GoProgram):
     _has_run = False
 
     def arguments(self, spec: Spec) -> Sequence[str]:
-        """Put the input in place, and return the command that runs it."""
-        data = pathlib.Path(spec.inputs[0]).read_bytes()
-        (self.testdata / launching.INPUT).write_bytes(edited_files.repaired(data))
+        """Return the command that runs one input, which the module `replay` puts in place."""
+        del spec
         return launching.replay_command(self.settings)
 
     def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
-        arguments = [*_python("replay"), str(spec_file), str(self.package), *self.arguments(spec)]
+        folders = map(str, (self.package, self.testdata))
+        arguments = [*_python("replay"), str(spec_file), *folders, *self.arguments(spec)]
         return Command(arguments, early_start.variables(sys.executable))
 
     def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
@@ -169,6 +173,9 @@ class Fuzzer(_GoProgram):
         """Stage the initial inputs and the dictionary, and return the command for fuzzing."""
         self._spec = spec
         self._unmeasured = stage_inputs(spec, self._cache, everything=self.measures_all)
+        for path in map(pathlib.Path, spec.harvest if self.settings.has_hooks else ()):
+            if hashlib.sha256(data := path.read_bytes()).hexdigest() not in spec.deadly:
+                (self._cache / f"{_PREFIX}{_HARVEST}{path.name}").write_bytes(data)
         words = source.words_in(pathlib.Path(self.settings.folder))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
         words = [word for word in words if not masking.current().in_input(word)]
@@ -189,6 +196,17 @@ class Fuzzer(_GoProgram):
             *([f"-test.fuzztime={max(spec.executions, 1)}x"] if spec.executions >= 0 else []),
         ]
 
+    def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        arguments, variables = super()._launch(spec, spec_file)
+        name = CommonSettings.of_subject(self.setting.selected.subject).format
+        if not name or spec.plain_mutations:
+            return Command(arguments, variables)
+        if not self.settings.has_hooks:
+            self._progress = self._progress._replace(note=NO_GRAMMAR.format("it needs the hooks"))
+        feeder = [*_python("feeding"), str(spec_file.absolute()), name, str(self._cache)]
+        further = {"FUZZFARM_FEEDER": "\n".join(feeder)}
+        return Command(early_start.with_variables(arguments, further), variables)
+
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
         # A run with a number of executions must not end while a slow input is postponed.
@@ -199,8 +217,9 @@ class Fuzzer(_GoProgram):
             "FUZZFARM_CONTROL": "\n".join(control),
             "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
+            "FUZZFARM_HARVEST_MS": str(round(1000 * spec.harvest_s)),
             "FUZZFARM_SEED": str(spec.seed),
-            "FUZZFARM_STEADY": "1" * spec.deterministic,
+            "FUZZFARM_STEADY": "1" * (not defers),
             "FUZZFARM_MEASURE": "1" * self.measures_all,
         }
 
@@ -222,6 +241,14 @@ class Fuzzer(_GoProgram):
             # The test's own code can print anything.
             with contextlib.suppress(ValueError, KeyError, TypeError, OSError):
                 yield from self._status(json.loads(line.removeprefix(_STATUS[:-1])))
+        elif line.startswith(launching.TURNS):
+            with contextlib.suppress(ValueError, TypeError):
+                accounts, note = json.loads(line.removeprefix(launching.TURNS))
+                note = self._progress.note if self._progress.note == HOOKS_OFF else note
+                self._progress = self._progress._replace(strategies=accounts, note=note)
+        elif line == "fuzzfarm: grammar off":
+            note = NO_GRAMMAR.format("its process has ended (see the job's log)")
+            self._progress = self._progress._replace(note=note)
         elif line == "fuzzfarm: judging":
             yield messages.Judging(str(self.root / "current"), None)
         elif line == "fuzzfarm: hooks off":
@@ -294,6 +321,9 @@ class Fuzzer(_GoProgram):
     def _verdicts(self, status: dict[str, Any]) -> Iterator[Message]:
         """Yield the verdicts on stored inputs, from the number of features that each has added."""
         added: dict[str, int] = status.get("added", {})
+        for name in (it for it in added if _HARVEST in it and added[it] > 0):
+            data = (self._cache / name).read_bytes()
+            self._publish(hashlib.sha256(data).hexdigest()[:16], data)
         if not self._is_warming:  # Go skips copies of seeds, and inputs for other arguments
             added = dict.fromkeys(self._unmeasured, 0) | added
         verdicts: dict[str, str] = {}
@@ -316,9 +346,12 @@ class Fuzzer(_GoProgram):
                 if sha256.startswith(name):  # otherwise Go is still writing it
                     self._exported.add(name)
                     if len(data) <= self.setting.selected.check.max_size_bytes:
-                        draft = self.root / "draft"
-                        draft.write_bytes(data)
-                        shutil.move(draft, pathlib.Path(self._spec.corpus, name))
+                        self._publish(name, data)
+
+    def _publish(self, name: str, data: bytes) -> None:
+        draft = self.root / "draft"
+        draft.write_bytes(data)
+        shutil.move(draft, pathlib.Path(self._spec.corpus, name))
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
         """Return the failure that ended the coordinator, or None if it has finished."""

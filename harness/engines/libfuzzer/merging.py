@@ -20,6 +20,8 @@ class Merge:
         self._control = folder / "merge.txt"
         self.variables = binary.environment(leaks=False)
         self.max_size_bytes = binary.check.max_size_bytes
+        self._limit_s = self.later_limit_s = binary.check.timeout_s
+        """The time that a file gets after another has hung."""
 
     def run(
         self, files: Sequence[pathlib.Path], on_exit: Callable[[], None] = lambda: None
@@ -35,11 +37,15 @@ class Merge:
         while started < len(files):
             code, output = self.resume()
             on_exit()
-            lines = [it.split() for it in self._control.read_bytes()[len(header) :].splitlines()]
+            lines = self.recorded(len(files))
             before, started = started, sum(words[:1] == [b"STARTED"] for words in lines)
             if started == before:
                 raise DoesNotStart(self._binary, code, output)
         return lines
+
+    def recorded(self, files: int) -> list[list[bytes]]:
+        """Return the words of each complete line so far, in a run of this many files."""
+        return [it.split() for it in self._control.read_bytes().split(b"\n")[files + 2 : -1]]
 
     def resume(self, *more_flags: str) -> tuple[int, str]:
         """Run libFuzzer until it ends or hangs, and return its exit code and output."""
@@ -57,6 +63,8 @@ class Merge:
                 process.read()
                 self._on_poll()
                 if size != (size := control.stat().st_size):
-                    watch, limit_s = Stopwatch(process.pid), binary.check.timeout_s
+                    watch, limit_s = Stopwatch(process.pid), self._limit_s
             process.read()
+            if code is None:
+                self._limit_s = min(self._limit_s, self.later_limit_s)
             return code or 0, process.text

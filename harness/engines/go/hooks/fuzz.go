@@ -93,13 +93,17 @@ var (
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
-type farmTail struct{ data []byte }
+type farmTail struct {
+	data   []byte
+	writes atomic.Int64
+}
 
 func (tail *farmTail) Write(data []byte) (int, error) {
 	if len(tail.data) > 2*farmOutputBytes {
 		tail.data = append(tail.data[:0], tail.data[len(tail.data)-farmOutputBytes:]...)
 	}
 	tail.data = append(tail.data, data...)
+	tail.writes.Add(1)
 	return len(data), nil
 }
 
@@ -155,7 +159,7 @@ func farmDeadline(usual time.Duration) time.Duration {
 
 // farmBeginBatch runs in the worker before each batch of executions.
 func farmBeginBatch(args fuzzArgs) {
-	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil) && farmIsEarly())
+	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil || args.FarmIsFed) && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
@@ -201,7 +205,7 @@ func farmDied(message string) string {
 	if farmFolder == "" {
 		return message
 	}
-	return string(farmOutput.data) + "\n" + message
+	return strings.ReplaceAll(string(farmOutput.data), "fuzzfarm: running\n", "") + "\n" + message
 }
 
 // farmRemember records hangs and overflows, which later workers then end sooner.
@@ -259,7 +263,36 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 	}
 	if c.warmupRun() {
 		farmNext.Added[filepath.Base(farmWarming[0])] = added
+		c.farmHarvested(farmWarming[0], added, result.totalDuration)
 		farmWarming = farmWarming[1:]
+	}
+}
+
+// farmHarvestMs is the time that remains for the inputs from the project's tests, which come last.
+var farmHarvestMs, _ = strconv.ParseFloat(os.Getenv("FUZZFARM_HARVEST_MS"), 64)
+
+// farmWarmed is the time of the latest result for an initial input.
+var farmWarmed time.Time
+
+// farmHarvested drops such an input unless it adds coverage, and all others once their time is over.
+func (c *coordinator) farmHarvested(path string, added int, took time.Duration) {
+	// A run costs more than the test's own time, but a longer gap is a pause of the whole job.
+	if gap := time.Since(farmWarmed); gap < took+100*time.Millisecond {
+		took = gap
+	}
+	farmWarmed = time.Now()
+	if !strings.Contains(filepath.Base(path), "harvest-") {
+		return
+	}
+	if added <= 0 {
+		c.farmDrop(path)
+	}
+	if farmHarvestMs -= 1000 * took.Seconds(); farmHarvestMs < 0 {
+		for _, other := range farmWarming[1:] {
+			c.farmDrop(other)
+		}
+		c.inputQueue.clear()
+		c.warmupInputLeft = 1
 	}
 }
 
@@ -320,12 +353,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 	status := farmNext
 	status.Executions, status.Found, status.Warming = c.count, c.interestingCount, c.warmupRun()
 	status.Seeds, status.SeedsRun = farmSeeds, c.warmupInputCount-c.warmupInputLeft
-	for _, counter := range c.coverageMask {
-		if counter != 0 {
-			status.Edges++
-		}
-	}
-	status.Features = countBits(c.coverageMask)
+	status.Edges, status.Features = farmEdges(c.coverageMask), countBits(c.coverageMask)
 	line, _ := json.Marshal(status)
 	fmt.Fprintf(c.opts.Log, "fuzzfarm: %s\n", line)
 	if !status.Warming && os.Getenv("FUZZFARM_MEASURE") != "" {
