@@ -15,23 +15,26 @@ from typing import Final
 from fuzzfarm.harness.engines.libfuzzer.preload import Event, EventKind
 from fuzzfarm.harness.engines.libfuzzer.runner import ABORT_LIMIT_S
 from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
+from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.targets.support.platform import procfs
 
 DEADLOCK_S: Final = 1.0
 """The sleep after which a process is suspected of waiting for a lock that was left held."""
-SILENCE_S: Final = 20.0
+SILENCE_S: Final = 15.0
 """The time that a process without the library may be silent, beyond twice the time limit."""
 
 
-def is_stuck(session: BinarySession, timeout_s: float, patience_s: float) -> bool:
-    """Return whether a process must be ended. `patience_s` is short once a stall has occurred."""
+def is_stuck(session: BinarySession, timeout_s: float, verdicts: Verdicts) -> bool:
+    """Return whether a process must be ended."""
+    patience_s = verdicts.patience_s
     stalled_s, asleep_s = session.stalled_s()
     if session.shared is None:
         if not _blocks(session.process.pid, signal.SIGALRM) or not stalled_s:
             session.unblocked_s = stalled_s
         if session.has_started and stalled_s - session.unblocked_s > max(patience_s, DEADLOCK_S):
             return True
-        return session.load_s is not None and stalled_s > 2 * timeout_s + SILENCE_S
+        may_be_hang = session.load_s is not None or verdicts.has_lost_hang
+        return may_be_hang and stalled_s > 2 * timeout_s + SILENCE_S
     if session.abandoned and asleep_s > min(DEADLOCK_S, timeout_s):
         return True
     if session.shared.input is None:  # libFuzzer itself may spin on the allocator's lock

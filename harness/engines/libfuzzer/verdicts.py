@@ -50,6 +50,8 @@ class Verdicts:
         """The doubted failures that the unmodified binary has shown later."""
         self._fault = ""
         self.has_hung = False
+        self.has_lost_hang = False
+        """Whether libFuzzer's timer must be off, as a deadlock in its handler lost the input."""
         self.patience_s = binary.check.timeout_s
         """The time after which an execution that sleeps or blocks signals is ended."""
 
@@ -183,6 +185,10 @@ class Verdicts:
         is_real = False
         if data is not None and self._may_hang(session, data):
             is_real = self._occurrences.add(key, data, functools.partial(self._replay, data, _HANG))
+        self.has_hung |= is_real
+        # A stored input would hang at every start, whereas another mutation adds nothing.
+        is_needed = session.load_s is None or not self.has_hung
+        self.has_lost_hang = session.shared is None and data is None and is_needed
         self.patience_s = min(KNOWN_STALL_S if is_real else 2 * self.patience_s, timeout_s)
         if not is_real and not was_impatient:  # an abandoned execution has probably kept a lock
             self._false_alarms += MAX_FALSE_ALARMS if session.abandoned else 1

@@ -223,6 +223,8 @@ class _Worker:
         preload = self._runner.preload if self._verdicts.can_continue else None
         if preload is None:
             flags["timeout"] = 1 if self._verdicts.has_hung else math.ceil(binary.check.timeout_s)
+            if self._verdicts.has_lost_hang:
+                flags["timeout"] = NO_TIMEOUT
             flags["detect_leaks"] = int(binary.finds_leaks)
             variables = binary.environment(leaks=True, asan="leak_check_at_exit=0")
         else:
@@ -266,7 +268,7 @@ class _Worker:
             if session.process.awaits_request:
                 self._shared.plan_turn(*self._next_turn(session))
                 session.process.resume()
-            if stalls.is_stuck(session, timeout_s, self._verdicts.patience_s):
+            if stalls.is_stuck(session, timeout_s, self._verdicts):
                 self._end_stall(session)
                 break
             if session.clock.resident_mib > 2 * self._binary.check.memory_mib:

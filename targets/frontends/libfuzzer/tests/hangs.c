@@ -1,4 +1,5 @@
 /* A target that hangs on one input in fifty, in the way that the macro HANG names. */
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdint.h>
@@ -18,6 +19,11 @@ void allocate(void) {
     free(block = malloc(5000));
     for (int turn = 0; turn < 8; turn++) reached++;
   }
+}
+
+/* It hardly ever lets go of that lock, so whatever interrupts it and allocates will deadlock. */
+void hold_lock(void) {
+  for (;;) malloc_trim(0);
 }
 
 void doze(void) {

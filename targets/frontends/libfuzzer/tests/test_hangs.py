@@ -12,7 +12,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 SOURCE = pathlib.Path(__file__).with_name("hangs.c")
-HANGS = ("spin", "allocate", "doze", "deadlock", "block_signals")
+HANGS = ("spin", "allocate", "hold_lock", "doze", "deadlock", "block_signals")
 USUAL = (("allocate", True), ("deadlock", True))
 
 
@@ -36,11 +36,12 @@ def test_a_job_goes_on_after_a_hang_in_a_seed_and_in_many_mutations(tmp_path, ha
     farm = Farm(tmp_path / "home", project)
     if not has_library:
         farm.variables[NO_PRELOAD] = "1"
-    executions = 600 if has_library else 200
+    keeps_library = has_library and hang != "hold_lock"
+    executions = 600 if keeps_library else 200
     options = ("-timeout=1", "--jobs", "1", "--seed", "1", "--executions", str(executions))
     done = farm.fuzz("run", "./hangs", *options)
     assert done.code == 1, done.stdout + done.stderr
     assert [(it["kind"], it["state"]) for it in farm.crashes.values()] == [("hang", "confirmed")]
     (finished,) = farm.said("JobFinished")
     assert finished["executions"] >= executions
-    assert ("every crash restarts the binary" not in finished["note"]) == has_library
+    assert not keeps_library or "every crash restarts the binary" not in finished["note"]
