@@ -103,6 +103,9 @@ def command(
     TARGET[:CHECK][@SUBJECT[==VERSION]], a harness or a function. It is required for a PATH, and
     overrides the selection of a stored crash. It may also come first, as with libFuzzer.
 
+    Among many files, those that pass share a process, unless --times is above 1. Any other runs
+    again in a clean process, which decides.
+
     Prints the stack trace of each distinct failure, and exits with code 1 if an input fails. Exits
     with code 0 if all inputs pass. Nothing is stored.
     """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import pathlib
 from collections.abc import Iterator, Sequence
@@ -9,6 +10,7 @@ from typing import Any, Final
 
 import click
 
+from fuzzfarm.harness.corpora import existing_inputs
 from fuzzfarm.harness.crashes import stored_cases
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
@@ -44,7 +46,11 @@ def replay(
     results: list[Record] = []
     failures: dict[str, Record] = {}
     code = 0
-    done = ((job, *it) for job, files in work for it in _outcomes(home, job, files, times))
+    done = (
+        (job, *it)
+        for job, files in work
+        for it in _outcomes(home, job, files, times, is_alone=times > 1)
+    )
     for job, item, outcomes in done:
         failing = [it.failure for it in outcomes if it.failure is not None]
         refusal = next((it for it in outcomes if it.refused is not None and not failing), None)
@@ -78,7 +84,7 @@ def replay(
 def convert(home: Home, work: Sequence[tuple[Job, Sequence[pathlib.Path]]]) -> None:
     """Rewrite each file that has only a generator's decisions with the values that they give."""
     for job, files in work:
-        for item, (outcome,) in _outcomes(home, job, files, 1):
+        for item, (outcome,) in _outcomes(home, job, files, 1, is_alone=True):
             if outcome.bare is not None:
                 content = stored_cases.encoded(attached(item.data, outcome.bare))
                 write_atomic(pathlib.Path(item.name), content)
@@ -86,12 +92,15 @@ def convert(home: Home, work: Sequence[tuple[Job, Sequence[pathlib.Path]]]) -> N
 
 
 def _outcomes(
-    home: Home, job: Job, files: Sequence[pathlib.Path], times: int
+    home: Home, job: Job, files: Sequence[pathlib.Path], times: int, *, is_alone: bool
 ) -> Iterator[tuple[Input, list[ReplayOutcome]]]:
     inputs = (item for item in map(input_files.read, files) for _ in range(times))
     outcomes: list[ReplayOutcome] = []
-    with replay_cases.replaying(home, job) as replayer:
-        for item, outcome in input_files.replayed(job, replayer, inputs):
+    kept = existing_inputs.kept_by_content(job, {})  # they may have failed only as a first call
+    with replay_cases.replaying(home, dataclasses.replace(job, explains="first")) as replayer:
+        for item, outcome in input_files.replayed(
+            job, replayer, inputs, is_alone=lambda item: is_alone or item.data in kept
+        ):
             if change := replay_meaning.change_in(outcome) or _why_not_run(item, outcome):
                 outcomes.append(ReplayOutcome(refused=change, exit_code=MissingError.exit_code))
             else:

@@ -5,12 +5,14 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import itertools
 import math
 import os
 import pathlib
 import shutil
 import signal
 import time
+from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, REPLAY_TIMERS, cause_of, timer_problem
@@ -23,7 +25,7 @@ from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
-from fuzzfarm.harness.workers import doubts, stored_values
+from fuzzfarm.harness.workers import doubts, shared_replay, stored_values
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.harness.workers.protocol import case_log, messages
@@ -118,6 +120,12 @@ class ForkReplayer(Replayer):
         self._explained_input: tuple[str, bytes] | None = None
         self._explained = ReplayOutcome()
         """The outcome for that check and input, whose demonstration a repeated replay reuses."""
+        self._explained_crashes: set[str | None] = set()
+        """The fingerprints that need no further demonstration."""
+        self._offered: Sequence[bytes] = ()
+        self._shared = 0
+        """The number of offered inputs that the running fork has, or 0 if it has a single one."""
+        self._passed = 0
 
     @property
     def is_starting(self) -> bool:
@@ -164,24 +172,59 @@ class ForkReplayer(Replayer):
 
     def submit(self, data: bytes) -> None:
         """Start running `data`. The replayer must not be busy."""
-        self._start(data, case_log.CaseRequest())
+        self.submit_any([data])
+
+    def submit_any(self, inputs: Sequence[bytes]) -> None:
+        """Run the inputs in one fork. The first that does not pass there gets a clean one."""
+        self._offered, self._passed = inputs, 0
+        shareable = itertools.takewhile(shared_replay.can_share, inputs) if inputs[1:] else ()
+        self._share(len([*shareable]))
+
+    def _share(self, count: int) -> None:
+        """Start a fork for so many of the offered inputs, or for the first one alone."""
+        if count < 2:
+            self._start(self._offered[0], case_log.CaseRequest())
+            return
+        worker = self.prepare()
+        self._write(shared_replay.packed(self._offered[:count]))
+        self._shared, self._is_single, self._extra_s = count, False, 0.0
+        self._ask(worker, limited=True)
+
+    def _after_sharing(self) -> ReplayOutcome | None:
+        """Return the outcome if all offered inputs have passed, or else start the next fork."""
+        passed, is_settled = shared_replay.result_in(self._folder)
+        if not is_settled:  # any of the inputs that seemed to pass may be the cause
+            self._share(passed if passed < self._shared else passed // 2)
+        elif passed == len(self._offered):
+            return ReplayOutcome(passed_before=passed - 1)
+        else:
+            self._passed = passed
+            self._start(self._offered[passed], case_log.CaseRequest())
+        return None
 
     def examine(self, data: bytes, request: case_log.CaseRequest) -> ReplayOutcome:
         """Run a test case like `run`, but with further instructions."""
+        self._passed = 0
         self._start(data, request)
         return self.wait()
 
-    def _start(self, data: bytes, request: case_log.CaseRequest) -> None:
-        worker = self.prepare()
-        self._data = data
-        self._request = request
-        self._of_choices = None
+    def _write(self, data: bytes) -> None:
+        """Replace the folder of the last execution with one that has this input."""
         shutil.rmtree(self._folder, ignore_errors=True)
         self._number += 1
         self._folder = self._home / str(self._number)
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
+        self._death_within_limit = None
+
+    def _start(self, data: bytes, request: case_log.CaseRequest) -> None:
+        worker = self.prepare()
+        self._data = data
+        self._request = request
+        self._of_choices = None
+        self._shared = 0
+        self._write(data)
         if any(request):
             case_log.ask(self._folder, request)
         test_of = self._job.usual_engine.inputs.test_name
@@ -193,15 +236,15 @@ class ForkReplayer(Replayer):
         if data.startswith(large_growth.LARGE):
             self._extra_s = large_growth.LONGEST_S
         self._is_single = len(input_sequences.split(data)) == 1 and not self._extra_s
-        self._death_within_limit = None
         self._ask(worker, limited=True)
 
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
         job = {"job": self._spec.job, "check": self._spec.check}
-        explains = self._explained_input != (self._spec.check, self._data)
-        options = {"explains": explains, "may_fork": self._may_fork}
-        worker.request({**request, **job, **options})
+        is_repeated = self._explained_input == (self._spec.check, self._data)
+        explains = self._job.explains != "none" and not is_repeated
+        options = {"explains": explains, "may_fork": self._may_fork, "shared": self._shared > 0}
+        worker.request({**request, **job, **options, "explained": [*self._explained_crashes]})
         self._busy = True
         self._pid = None
         self._outcome = None
@@ -238,15 +281,18 @@ class ForkReplayer(Replayer):
 
     def _finish(self) -> ReplayOutcome | None:
         """Return the outcome of an execution that has ended, or None if the input runs again."""
+        self._busy = False
+        if self._shared and self._pid is not None:
+            return self._after_sharing()
         outcome = self._outcome
         assert outcome is not None, "every end of an execution gives an outcome"
-        self._busy = False
         if self._pid is None:  # the child cannot load the check, and is about to exit
             self.close()
             return dataclasses.replace(outcome, is_unloadable=True)
         if self._retries_in_new_interpreter(outcome) or self._retries_without_limit(outcome):
             return None
-        return self._by_meaning(self._final_outcome(outcome))
+        final = self._by_meaning(self._final_outcome(outcome))
+        return final and dataclasses.replace(final, passed_before=self._passed)
 
     def _retries_in_new_interpreter(self, outcome: ReplayOutcome) -> bool:
         """Run an input again if a fork may have caused its hang, and return whether it runs."""
@@ -319,6 +365,8 @@ class ForkReplayer(Replayer):
     def _demonstration(self, outcome: ReplayOutcome) -> Demonstration | None:
         """Return the demonstration of a failure, which only its first replay has made."""
         key = (self._spec.check, self._data)
+        if self._job.explains == "first":
+            self._explained_crashes.add(outcome.fingerprint)
         if self._explained_input == key and self._explained.fingerprint == outcome.fingerprint:
             outcome = self._explained
         found = outcome.failure.demonstration if outcome.failure else None
@@ -386,7 +434,7 @@ class ForkReplayer(Replayer):
                 problem = timer_problem(cause_of(code))
                 text = f"the input neither passed nor failed, because {problem}"
                 self._outcome = ReplayOutcome(refused=text, exit_code=MissingError.exit_code)
-            case Ended(code=code) if self._outcome is None:
+            case Ended(code=code) if self._outcome is None and not self._shared:
                 failure = self._death(code, folder)
                 self._outcome = ReplayOutcome(failure, fingerprint(failure, self._own))
 

@@ -18,8 +18,13 @@ from fuzzfarm.targets.toolkit import input_sequences
 
 LARGEST_BYTES: Final = 64 << 20
 """The maximum size of a file that is accepted as an input."""
-MOST_AHEAD: Final = 256
+MOST_AHEAD: Final = 1024
 """The number of inputs that are offered to a replayer at once."""
+FIRST_ALONE: Final = 8
+"""The number of inputs that each get a clean process, before those that pass may share one.
+
+A few files cost little, and are often named because they once failed.
+"""
 _NO_INPUTS: Final = frozenset((".gitkeep", ".gitignore", ".gitattributes", ".keep", ".DS_Store"))
 
 
@@ -95,13 +100,16 @@ def replayed(
     replayer: Replayer,
     inputs: Iterable[Input],
     is_stopped: Callable[[], bool] = lambda: False,
+    *,
+    is_alone: Callable[[Input], bool] = lambda _: False,
 ) -> Iterator[tuple[Input, ReplayOutcome]]:
     """Yield each input with its outcome, in order, until `is_stopped` returns True.
 
-    An input that cannot be run has a `refused` outcome. Raise FarmError or MissingError if the
-    subject cannot be loaded.
+    An input that cannot be run has a `refused` outcome. One that `is_alone` shares no process, and
+    has caveats if it passes. Raise FarmError or MissingError if the subject cannot be loaded.
     """
-    rest, ahead = (checked(job, item) for item in inputs), 8
+    rest, ahead = (checked(job, item) for item in inputs), 1
+    done = 0
     waiting = collections.deque[Input]()
     while True:
         size_bytes = sum(len(it.data) for it in waiting)
@@ -113,8 +121,9 @@ def replayed(
         if problem := waiting[0].problem:
             yield waiting.popleft(), ReplayOutcome(refused=problem, exit_code=FarmError.exit_code)
             continue
-        readable = itertools.takewhile(lambda it: not it.problem, itertools.islice(waiting, ahead))
-        replayer.submit_any([it.data for it in readable])
+        first = itertools.islice(waiting, ahead)
+        together = [*itertools.takewhile(lambda it: not (it.problem or is_alone(it)), first)]
+        replayer.submit_any([it.data for it in together or [waiting[0]]])
         while (outcome := replayer.poll_briefly()) is None:
             if is_stopped():
                 return
@@ -125,4 +134,7 @@ def replayed(
         yield waiting.popleft(), outcome
         if is_stopped():
             return
-        ahead = min(4 * (outcome.passed_before + 1), MOST_AHEAD)
+        done += outcome.passed_before + 1
+        passed = outcome.passed_before + (outcome.failure is None and outcome.refused is None)
+        # An input that does not pass runs twice if it shares a process.
+        ahead = min(8 * passed, MOST_AHEAD) if passed and done >= FIRST_ALONE else 1

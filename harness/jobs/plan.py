@@ -7,6 +7,7 @@ import functools
 import pathlib
 import sys
 from collections.abc import Sequence
+from typing import Literal
 
 from fuzzfarm.harness.crashes import packages
 from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
@@ -54,6 +55,11 @@ class Job:
     comparison: str = ""
     keeps_input: bool = False
     """See `Spec`."""
+    explains: Literal["each", "first", "none"] = "each"
+    """The failures that a replay reduces to calls and a test.
+
+    With `first`, only one input of each fingerprint gets that.
+    """
     learned: Contract = dataclasses.field(default_factory=Contract)
     """The part of the subject's contract that comes from earlier runs, or from a change's base."""
     more_seeds: tuple[pathlib.Path, ...] = ()

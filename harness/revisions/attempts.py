@@ -94,6 +94,7 @@ def job_for(home: Home, crash: Crash, selected: Selected, environment: Environme
     """Return the job that runs a crash in one version. Raise FarmError if a build fails."""
     learned = stored_contracts.at_stake(stored_contracts.of_crash(crash))
     job = Job(selected, environment, crash.example.requirements, home=home.root, learned=learned)
+    job = dataclasses.replace(job, explains="none")  # only the verdict is shown
     if environment.builds:  # a git revision brings its own
         return job
     return with_instrumented_builds(job, release=environment.version)

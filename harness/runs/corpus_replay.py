@@ -1,6 +1,6 @@
 """A run that executes existing inputs once and mutates nothing, like libFuzzer with `-runs=0`.
 
-It has no workers. Each input is replayed in a clean process, so a failure is already confirmed.
+It has no workers. A failure comes from a replay in a clean process, so it is already confirmed.
 """
 
 from __future__ import annotations
@@ -108,7 +108,11 @@ class CorpusReplay:
         try:
             with replay_cases.replaying(self._home, job) as replayer:
                 results = input_files.replayed(
-                    job, replayer, inputs, lambda: stop.requested or stop.error is not None
+                    job,
+                    replayer,
+                    inputs,
+                    lambda: stop.requested or stop.error is not None,
+                    is_alone=lambda item: item.data in owed,
                 )
                 for item, outcome in results:
                     executions += outcome.refused is None

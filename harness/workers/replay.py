@@ -3,7 +3,8 @@
 This process imports the subject and forks once per request. The fork runs one input and exits.
 Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folder`, `limited`
 (whether to limit memory), `explains`
-(whether a failure gets its calls and its test) and `may_fork`.
+(whether a failure gets its calls and its test), `explained` (the fingerprints that do not),
+`shared` (see `shared_replay`) and `may_fork`.
 Replies go to the channel: `Begun` with the fork's PID, `Replayed` unless the fork died, and `Ended`
 with its exit code.
 
@@ -17,6 +18,7 @@ import _lsprof
 import contextlib
 import dataclasses
 import functools
+import importlib
 import json
 import os
 import pathlib
@@ -24,13 +26,14 @@ import signal
 import sys
 import threading
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from types import CodeType, ModuleType
 from typing import Any, Final, TextIO
 
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
@@ -40,6 +43,7 @@ from fuzzfarm.harness.workers import (
     sanitizer,
     server_probes,
     servers,
+    shared_replay,
     startup,
     stored_values,
     uncaught_errors,
@@ -90,6 +94,8 @@ SMALLER = "smaller"
 
 It is empty if none was found.
 """
+REPORTERS = "reporters"
+"""The file, in an execution's folder, with our modules that the report of a failure imported."""
 PROBE_LIMIT_S = deadlines.scaled(150.0)
 """The wall-clock seconds that confirming a leak may take, in addition to one execution's limit."""
 
@@ -136,14 +142,24 @@ def _names_of(codes: list[CodeType]) -> Iterator[str]:
                 yield from (f"{name}:{code.co_qualname}" for code in own)
 
 
-def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
-    """Run one input in this process, which must be clean, and report the outcome."""
+def _answer(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any]) -> None:
+    """Run the input or inputs of a request in this process, which must be clean."""
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
     _confine(spec, loaded, folder, is_limited=request["limited"])
-    if input_sequences.expected(data) is not None:
+    if request["shared"]:
+        shared_replay.execute_all(loaded, channel, folder, data)
+    elif input_sequences.expected(data) is not None:
         _probe_for_leak(loaded, channel, folder, data)
-        return
+    else:
+        execute_one(spec, loaded, channel, request, data)
+
+
+def execute_one(
+    spec: Spec, loaded: Loaded, channel: Channel, request: dict[str, Any], data: bytes
+) -> None:
+    """Run one input, and report the outcome."""
+    folder = pathlib.Path(request["folder"])
     *earlier, data = input_sequences.split(data)
     memory = last_input.create(folder, max(map(len, (*earlier, data))))
     run = telling(loaded, folder / PROGRAM)
@@ -192,8 +208,10 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     failed = FailedCase(request["check"], *loaded.opened(data), error, shown, attempts.latest())
     judgement = _judgement(loaded, failed, use, undecided)
     # Calls cannot show a failure that needs earlier inputs.
-    for message in _reports(loaded, spec, failed, judgement, request["explains"] and not earlier):
-        channel.send(message)
+    explains = request["explains"] and not earlier
+    with _noting_imports(folder):
+        for message in _reports(loaded, spec, failed, judgement, explains, request["explained"]):
+            channel.send(message)
     machine_calls.store(loaded, failed.attempt, error, folder)
 
 
@@ -263,7 +281,12 @@ def _refusal(
 
 
 def _reports(
-    loaded: Loaded, spec: Spec, failed: FailedCase, judgement: Judgement | None, explains: bool
+    loaded: Loaded,
+    spec: Spec,
+    failed: FailedCase,
+    judgement: Judgement | None,
+    explains: bool,
+    explained: Collection[str],
 ) -> Iterator[Replayed]:
     """Yield the message for a failure, and yield it again as its demonstration grows.
 
@@ -279,6 +302,7 @@ def _reports(
     failed = dataclasses.replace(
         failed, crash_of=lambda error: fingerprint(servers.failure_of(error), loaded.own)
     )
+    explains = explains and identity not in explained
     for demonstration in stages.of(loaded, spec, failed, explains=explains):
         demonstrated = dataclasses.replace(failure, demonstration=demonstration)
         yield Replayed(to_record(demonstrated), identity)
@@ -364,8 +388,11 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
     confinement.on_block(doubts.add)
     load(spec.check)
     channel.send_ready()
+    reporters: list[str] = []
     for line in os.fdopen(orders, encoding="utf-8"):
         request = json.loads(line)
+        for name in reporters:  # each further failure would import them again
+            importlib.import_module(name)
         loaded = load(request["check"])
         forks = request["may_fork"] and confinement.can_fork()
         pid = os.fork() if forks else 0
@@ -379,9 +406,26 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
             run()
         channel.send(Begun(pid))
         _, status = os.waitpid(pid, 0)
+        reporters = [] if spec.probe else _reporters_in(pathlib.Path(request["folder"]))
         channel.send(Ended(os.waitstatus_to_exitcode(status)))
         confinement.clean_up_after(pid)
     end_own_group()
+
+
+@contextlib.contextmanager
+def _noting_imports(folder: pathlib.Path) -> Iterator[None]:
+    before = set(sys.modules)
+    yield
+    ours = [name for name in [*sys.modules] if name.startswith(OURS) and name not in before]
+    with contextlib.suppress(OSError, MemoryError):  # the subject may have used up a resource
+        (folder / REPORTERS).write_text(" ".join(ours), encoding="utf-8")
+
+
+def _reporters_in(folder: pathlib.Path) -> list[str]:
+    try:
+        return (folder / REPORTERS).read_text(encoding="utf-8").split()
+    except FileNotFoundError:  # the input has passed, or has ended its process
+        return []
 
 
 def _run_and_leave(
@@ -393,7 +437,7 @@ def _run_and_leave(
             limits.die_with_parent()
         else:
             channel.send(Begun(os.getpid()))
-        execute_one(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
+        _answer(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
     except BaseException:  # our own bug must not look like a crash of the subject
         channel.send(InternalError(traceback.format_exc()))
         code = INTERNAL_ERROR
