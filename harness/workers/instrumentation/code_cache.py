@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets.support import stale_bytecode
-from fuzzfarm.targets.support.user_cache import LISTINGS, SEEDS
+from fuzzfarm.targets.support.user_cache import HEADERS, LISTINGS, SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
 from fuzzfarm.targets.support.user_cache import (
     portable_folder as portable_folder,  # noqa: PLC0414 - a re-export
@@ -185,7 +185,7 @@ def used(path: pathlib.Path) -> None:
 def expiring_folders() -> Iterator[pathlib.Path]:
     """Yield the folders whose files are deleted once they have been unused for `UNUSED_S`."""
     for root in dict.fromkeys(filter(None, (folder(), portable_folder()))):
-        yield from (root / part for part in (INSTRUMENTED, COMPILED, SEEDS, LISTINGS))
+        yield from (root / part for part in (INSTRUMENTED, COMPILED, SEEDS, LISTINGS, HEADERS))
         # If PYTHONPYCACHEPREFIX is set, the bytecode belongs to the user.
         if not os.environ.get("PYTHONPYCACHEPREFIX"):
             yield root / "bytecode"

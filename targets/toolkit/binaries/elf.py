@@ -1,19 +1,25 @@
 """Reads the sections and symbols of a 64-bit ELF executable, without running it.
 
 pyelftools reads the headers. The tables of symbols and relocations are unpacked at once instead,
-because pyelftools takes seconds for those of a large program, and every replay reads them.
+because pyelftools takes seconds for those of a large program, and every replay reads them. The
+headers are cached, because each start of a server needs those of all its libraries.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import itertools
+import json
 import mmap
+import os
 import pathlib
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import IO, Final, NamedTuple, cast
+
+from fuzzfarm.targets.support import user_cache
 
 _MAGIC: Final = b"\x7fELF\x02\x01"
 """The first bytes of a little-endian file with 64-bit addresses."""
@@ -50,21 +56,22 @@ class Symbol(NamedTuple):
     name: str
 
 
+class _Headers(NamedTuple):
+    is_x86_64: bool
+    is_dynamic: bool
+    has_fixed_address: bool
+    sections: Mapping[str, Sequence[int]]
+
+
 class Elf:
     """An executable, which is mapped into memory."""
 
-    def __init__(self, data: mmap.mmap) -> None:
-        from elftools.elf.elffile import ELFFile
-
+    def __init__(self, data: mmap.mmap, headers: _Headers) -> None:
         self._data = data
-        file = ELFFile(cast("IO[bytes]", data))
-        self.is_x86_64 = file["e_machine"] == "EM_X86_64"
-        self.is_dynamic = any(file.iter_segments("PT_INTERP"))
-        self.is_program = file["e_type"] == "ET_EXEC" or self.is_dynamic
-        self._sections = {
-            it.name: Section(it["sh_addr"], it["sh_offset"], it["sh_size"])
-            for it in file.iter_sections()
-        }
+        self.is_x86_64 = headers.is_x86_64
+        self.is_dynamic = headers.is_dynamic
+        self.is_program = headers.has_fixed_address or self.is_dynamic
+        self._sections = {name: Section(*numbers) for name, numbers in headers.sections.items()}
 
     def section(self, name: str) -> bytes:
         """Return the content of a section, which is empty if there is none."""
@@ -177,10 +184,42 @@ def read(path: str | pathlib.Path) -> Elf | None:
     """Return the ELF file at a path, or None if it is something else or is damaged."""
     if not is_elf(path):
         return None
-    from elftools.common.exceptions import ELFError
-
     try:
         with pathlib.Path(path).open("rb") as file:
-            return Elf(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
-    except (OSError, ValueError, OverflowError, AssertionError, ELFError):
+            data = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+            return Elf(data, _cached_headers(data, os.fstat(file.fileno())))
+    except (OSError, ValueError, OverflowError, AssertionError):
         return None
+
+
+def _cached_headers(data: mmap.mmap, status: os.stat_result) -> _Headers:
+    folder = user_cache.folder()
+    if folder is None:
+        return _headers(data)
+    version = (status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+    kept = folder / user_cache.HEADERS / "-".join(map(str, version))
+    with contextlib.suppress(OSError, ValueError, TypeError):  # it is missing or damaged
+        return _Headers(*json.loads(kept.read_bytes()))
+    headers = _headers(data)
+    user_cache.write(kept, json.dumps(headers).encode())
+    return headers
+
+
+def _headers(data: mmap.mmap) -> _Headers:
+    """Parse the headers of a file. Raise ValueError if they are damaged."""
+    from elftools.common.exceptions import ELFError
+    from elftools.elf.elffile import ELFFile
+
+    try:
+        file = ELFFile(cast("IO[bytes]", data))
+        return _Headers(
+            is_x86_64=file["e_machine"] == "EM_X86_64",
+            is_dynamic=any(file.iter_segments("PT_INTERP")),
+            has_fixed_address=file["e_type"] == "ET_EXEC",
+            sections={
+                it.name: (it["sh_addr"], it["sh_offset"], it["sh_size"])
+                for it in file.iter_sections()
+            },
+        )
+    except ELFError as error:
+        raise ValueError(error) from error
