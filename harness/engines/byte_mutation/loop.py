@@ -211,24 +211,38 @@ class Search:
                 return field
         return Field(entry.data)
 
-    def mutate(self, mutation: Mutation, depth: int, whole: float, budget_s: float) -> None:
+    def mutate(
+        self, mutation: Mutation, depth: int, whole: float, budget_s: float, *, is_near: bool = True
+    ) -> None:
         """Execute mutations of several parents, in chains of `depth`.
 
-        `whole` is the fraction of parents that are mutated as a whole, instead of in one field.
+        `whole` is the fraction of parents that are mutated as a whole, instead of in one field. For
+        `is_near`, see `visit`.
         """
         until_s = clock.searching_s() + budget_s
         while True:
             entry = self.pick()
             is_whole = self.rng.random() < whole
             field = Field(entry.data) if is_whole else self.field_of(entry)
-            if self.visit(entry, field, mutation, depth) >= until_s:
+            if self.visit(entry, field, mutation, depth, is_near=is_near) >= until_s:
                 return
 
     def visit(
-        self, entry: Entry, field: Field, mutation: Mutation, depth: int, limit: int = 0
+        self,
+        entry: Entry,
+        field: Field,
+        mutation: Mutation,
+        depth: int,
+        limit: int = 0,
+        *,
+        is_near: bool = True,
     ) -> float:
-        """Execute mutations of one field, of up to `limit` bytes, and return the effort so far."""
-        affordable = int(min(VISIT_S, self._budget_s) / (entry.cost_s or VISIT_S))
+        """Execute mutations of one field, of up to `limit` bytes, and return the effort so far.
+
+        Only mutations that stay near the parent show its cost. A grammar often replaces it.
+        """
+        expected_s = entry.cost_s if is_near else max(entry.cost_s, self.execution_s)
+        affordable = int(min(VISIT_S, self._budget_s) / (expected_s or VISIT_S))
         count = max(min(affordable, MOST), FEWEST)
         # The loop below runs for every execution, so it uses local variables.
         execute = self._execute
@@ -266,7 +280,8 @@ class Search:
         ended_s = clock.searching_s()
         # The clock subtracts measurements, so rounding can make a short visit negative.
         cost_s = max(ended_s - began_s, 0.0) / count
-        entry.cost_s = cost_s if entry.children < 8 else 0.7 * entry.cost_s + 0.3 * cost_s
+        if is_near:
+            entry.cost_s = cost_s if entry.children < 8 else 0.7 * entry.cost_s + 0.3 * cost_s
         entry.children += count
         self.latest = data
         self._repeats.sample(data)

@@ -107,13 +107,16 @@ def _mutations(search: Search, setup: Setup) -> Iterator[Strategy]:
     def generic(name: str, mutation: Mutation, weight: float, depth: int) -> Strategy:
         return Strategy(name, _chains(search, mutation, depth, 0), weight * scale, floor)
 
+    def structured(mutation: Mutation, depth: int) -> Callable[[float], None]:
+        return functools.partial(search.mutate, mutation, depth, 1, is_near=False)
+
     yield Strategy("bytes", functools.partial(bytewise.step, setup.depth), 4 * scale, 5 * floor)
     if setup.grammar is not None:
         own = TargetMutator(setup.grammar, setup.bytewise, rng)
         least = 0.6 if setup.trusts_grammar else 0.3
-        yield Strategy("grammar", _chains(search, own.mutate, 3, 1), 4, least)
-        yield Strategy("blurred grammar", _chains(search, own.blur, 2, 1), 3 * scale, 8 * floor)
-        yield Strategy("generation", _chains(search, own.generate, 1, 1), 1, 0.03)
+        yield Strategy("grammar", structured(own.mutate, 3), 4, least)
+        yield Strategy("blurred grammar", structured(own.blur, 2), 3 * scale, 8 * floor)
+        yield Strategy("generation", structured(own.generate, 1), 1, 0.03)
     elif setup.harness is not None and setup.harness.crossover is not None:
         cross = HarnessMutator(search, setup.harness, setup.report_operands).cross
         yield Strategy("harness crossover", _chains(search, cross, 1, 1))

@@ -64,6 +64,9 @@ def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> byte
     draw = drawing.from_random(random)
     if draw.chance(0.2):
         return _combined(data, draw)[:max_size]
+    # A new module takes longer to build than to load, and its one error is in a random place.
+    if len(data) > len(HEADER) and draw.chance(0.6):
+        return broken(data, draw)[:max_size]
     made = proposals.build(draw) if draw.chance(0.1) else _mutated(data, draw)
     if draw.chance(0.7):
         made = broken(made, draw)

@@ -5,6 +5,7 @@ import pytest
 from fuzzfarm.harness.engines.byte_mutation import strategies
 from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.byte_mutation.tests.subjects import Trial
+from fuzzfarm.targets.support.effort import clock
 
 
 def prefix(word, otherwise=None):
@@ -112,3 +113,13 @@ def test_a_strategy_can_be_switched_off(monkeypatch):
     executions = {turn.account.name: turn.account.executions for turn in turns}
     assert "tokens" not in executions
     assert executions["bytes"] < executions["words"] / 2
+
+
+def test_a_slow_grammar_does_not_make_its_parents_look_slow():
+    def grammar(_data, _size, _rng):
+        clock.add(0.001)
+        return b"made"
+
+    trial = Trial(lambda _, reach: reach("any"), [b"seed"]).run(50, ["grammar"], grammar=grammar)
+    assert trial.executed.count(b"made") > 40
+    assert max(entry.cost_s for entry in trial.search.pool.entries) < 0.0001
