@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import difflib
+import functools
 import hashlib
 import os
 import pathlib
@@ -20,6 +21,7 @@ FARTHEST: Final = 3
 MOST_VALUES: Final = 2000
 """The number of added or removed constants that one hunk offers to the search."""
 _TOKEN: Final = re.compile(r"\w+|\S")
+_WORD: Final = re.compile(rb"\w+")
 _NUMBER: Final = re.compile(r"\d{1,18}")
 
 Located = tuple[pathlib.Path, Statement]
@@ -58,7 +60,7 @@ def change_of(before: Mapping[pathlib.Path, bytes], code: Iterable[pathlib.Path]
     """
     before = {file: old for file, old in before.items() if old != _read(file)}
     modules = sorted({*code, *(it for it in before if it.suffix == ".py")}) if before else []
-    index = _Index({file: statements_of(_read(file)) for file in modules})
+    index = _Index({file: _read(file) for file in modules})
     hunks: list[Hunk] = []
     values: dict[Any, None] = {}
     for file, old in sorted(before.items()):
@@ -80,25 +82,56 @@ def _point(file: pathlib.Path, statement: Statement) -> Point:
     return Point(os.path.realpath(file), statement.line, statement.end, statement.scope)
 
 
-class _Index:
-    """The statements of the new version, by their scopes and by the names that they use."""
+@dataclasses.dataclass(frozen=True)
+class _Module:
+    source: bytes
 
-    def __init__(self, modules: Mapping[pathlib.Path, Sequence[Statement]]) -> None:
-        self._modules = modules
-        self._users: dict[str, list[Located]] = collections.defaultdict(list)
-        self._entries: dict[pathlib.Path, dict[str, Statement]] = collections.defaultdict(dict)
+    @functools.cached_property
+    def words(self) -> set[bytes]:
+        return {*_WORD.findall(self.source)}
+
+    @functools.cached_property
+    def statements(self) -> list[Statement]:
+        return statements_of(self.source)
+
+    @functools.cached_property
+    def users(self) -> dict[str, list[Statement]]:
+        """The statements that mention each name."""
+        found = collections.defaultdict(list)
+        for statement in self.statements:
+            for name in statement.uses:
+                found[name].append(statement)
+        return found
+
+    @functools.cached_property
+    def entries(self) -> dict[str, Statement]:
         """The first statement of each function."""
-        for file, statements in modules.items():
-            for statement in statements:
-                if statement.runs:
-                    self._entries[file].setdefault(statement.scope, statement)
-                for name in statement.uses:
-                    self._users[name].append((file, statement))
+        found: dict[str, Statement] = {}
+        for statement in self.statements:
+            if statement.runs:
+                found.setdefault(statement.scope, statement)
+        return found
+
+
+class _Index:
+    """The statements of the new version, by their scopes and by the names that they use.
+
+    A module is parsed only if its text has a name that is looked up.
+    """
+
+    def __init__(self, sources: Mapping[pathlib.Path, bytes]) -> None:
+        self._modules = {file: _Module(source) for file, source in sources.items()}
+
+    def _users(self, name: str) -> Iterator[Located]:
+        for file, module in self._modules.items():
+            # Python normalizes other letters, and a file may have any encoding for them.
+            if not name.isascii() or name.encode() in module.words:
+                yield from ((file, statement) for statement in module.users.get(name, ()))
 
     def of_code(self, file: pathlib.Path, old: bytes) -> Iterator[tuple[Hunk, set[Any]]]:
         """Yield the hunks of a module, each with the constants that it adds or removes."""
         scopes: dict[str, tuple[list[Statement], list[Statement]]] = {}
-        for side, statements in ((1, self._modules[file]), (0, statements_of(old))):
+        for side, statements in ((1, self._modules[file].statements), (0, statements_of(old))):
             for statement in statements:
                 scopes.setdefault(statement.scope, ([], []))[side].append(statement)
         for scope, (was, now) in scopes.items():
@@ -141,7 +174,8 @@ class _Index:
             return True
         # Without an overriding method, the calls go to the base class.
         owner = first.scope.rpartition(".")[0]
-        return not new and bool(owner) and any(it.scope == owner for it in self._modules[file])
+        statements = self._modules[file].statements
+        return not new and bool(owner) and any(it.scope == owner for it in statements)
 
     def of_data(self, file: pathlib.Path, old: bytes) -> Iterator[tuple[Hunk, set[Any]]]:
         """Yield the hunk of a data file, with the words and numbers in its changed lines."""
@@ -158,8 +192,8 @@ class _Index:
 
     def _naming(self, name: str) -> Iterator[Located]:
         pattern = re.compile(rf"(^|[/*}}]){re.escape(name)}($|/)")
-        for file, statements in self._modules.items() if name else ():
-            for statement in statements:
+        for file, module in self._modules.items() if name else ():
+            for statement in module.statements:
                 if any(type(it) is str and pattern.search(it) for it in statement.constants):
                     yield file, statement
 
@@ -167,7 +201,7 @@ class _Index:
         """Yield the statements in functions that use what these define, also through constants."""
         waiting, seen = list(changed), set[str]()
         for file, statement in waiting:
-            entries = self._entries[file]
+            entries = self._modules[file].entries
             inside = [
                 it for name, it in entries.items() if f"{name}.".startswith(f"{statement.scope}.")
             ]
@@ -177,7 +211,7 @@ class _Index:
                 continue
             for name in sorted(statement.defines - seen):
                 seen.add(name)
-                waiting += (it for it in self._users[name] if _may_use(it, name, file, statement))
+                waiting += (it for it in self._users(name) if _may_use(it, name, file, statement))
 
     def focus(self, hunks: Sequence[Hunk], values: Sequence[Any]) -> Focus:
         """Return the points of the hunks, and the functions that may call them by name."""
@@ -185,7 +219,7 @@ class _Index:
         distances = {(it.file, it.scope): 0 for it in points}
         for distance in range(FARTHEST):
             called = {_called_as(it) for (_, it), at in distances.items() if at == distance}
-            for file, user in (it for name in sorted(called) for it in self._users.get(name, ())):
+            for file, user in (it for name in sorted(called) for it in self._users(name)):
                 if user.runs:
                     distances.setdefault((os.path.realpath(file), user.scope), distance + 1)
         near = [(file, scope, at) for (file, scope), at in distances.items()]
@@ -198,7 +232,7 @@ class _Index:
 
     def _is_mentioned(self, scope: str) -> bool:
         """Return whether other code uses a function or its class, such as a visitor's method."""
-        users = (user for name in scope.split(".") for _, user in self._users.get(name, ()))
+        users = (user for name in scope.split(".") for _, user in self._users(name))
         return any(not user.is_import and user.scope != scope for user in users)
 
 

@@ -186,7 +186,10 @@ def _imported(
     for item in group:  # a run of a package calls its modules, even if nothing imports them
         if front_ends.is_of_package(item.name):
             modules.update(name for top in item.subject.instrument for name in project.within(top))
-    reach = project.reach(modules, (*_tests(group, project), *_files(group, project)))
+    # Parsing all of a large project takes seconds, and adds nothing once each change is found.
+    wanted = [] if changed.data else [(changed.root / file).resolve() for file in changed.code]
+    files = (*_tests(group, project), *_files(group, project))
+    reach = project.reach(modules, files, until=wanted)
     code = [file for file in changed.code if _is_imported(file, changed.root, reach)]
     data = [it for it in changed.data if not reach.packages.isdisjoint(_packages(changed.root, it))]
     return [*code, *data], reach.hidden

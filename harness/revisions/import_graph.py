@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import importlib.machinery
 import importlib.util
@@ -69,14 +70,25 @@ class ImportGraph:
         self._known: dict[str, _Location] = {}
         self._by_end: Mapping[str, Collection[pathlib.Path]] | None = None
 
-    def reach(self, names: Iterable[str], files: Iterable[pathlib.Path] = ()) -> ImportReach:
-        """Return these modules and files, together with everything that they may import."""
+    def reach(
+        self,
+        names: Iterable[str],
+        files: Iterable[pathlib.Path] = (),
+        *,
+        until: Collection[pathlib.Path] = (),
+    ) -> ImportReach:
+        """Return these modules and files, together with everything that they may import.
+
+        The search stops early, with a partial result, once it has found all files of `until`.
+        """
         found: set[pathlib.Path] = set()
         packages: set[pathlib.Path] = set()
         asked: set[str] = set()
         texts: set[str] = set()
         hidden = ""
-        waiting = [(file, self._package_by_path(file)) for file in map(pathlib.Path.resolve, files)]
+        missing = set(until)
+        resolved = map(pathlib.Path.resolve, files)
+        waiting = collections.deque((file, self._package_by_path(file)) for file in resolved)
         new = set(names)
         while new or waiting:
             new |= {defining_module(name) for name in new}
@@ -86,10 +98,14 @@ class ImportGraph:
                 location = self._of(name)
                 packages.update(location.folders)
                 waiting += location.files
+                missing.difference_update(file for file, _ in location.files)
+            if until and not missing:
+                found.update(until)
+                break
             new = set()
             if not waiting:
                 continue
-            file, package = waiting.pop()
+            file, package = waiting.popleft()
             if file in found:
                 continue
             found.add(file)

@@ -29,6 +29,8 @@ from fuzzfarm.targets.toolkit import doubts
 
 WAIT_S: Final = 1.0
 """The time for which a failure waits for a smaller input, and for other failures."""
+QUIET_S: Final = 5.0
+"""The time within which a gate asks nothing early, because a short one would only ask twice."""
 MOST_SHARE: Final = 0.25
 """The share of the gate's time for asking the base early, which old crashes would waste."""
 
@@ -69,9 +71,11 @@ class EarlyRegressions:
         """Whether inputs from the comparison of the versions wait for their replays."""
         return bool(self._compared)
 
-    def is_due(self, working: Collection[str], passed_s: float) -> bool:
+    def is_due(self, working: Collection[str], passed_s: float, budget_s: float) -> bool:
         """Return whether to ask the base now. `working` are the jobs that have not ended."""
         if not self._waiting or self._spent_s > MOST_SHARE * passed_s:
+            return False
+        if passed_s < min(QUIET_S, budget_s / 10):
             return False
         has_ended = any(job not in working for job, _ in self._waiting)
         return has_ended or time.monotonic() - self._since_s >= WAIT_S

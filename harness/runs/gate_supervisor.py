@@ -68,7 +68,7 @@ class GateSupervisor(Supervisor):
         elif self._is_working and has_more and not self._stop.requested:
             working = {running.job.name for running in self._jobs if not running.over}
             self._early.note(self._intake.postponed)
-            if self._early.is_due(working, self._slots.passed_s()):
+            if self._early.is_due(working, self._slots.passed_s(), self._slots.budget_s):
                 yield from self._report_regressions()
 
     def _report_regressions(self) -> Iterator[Envelope]:

@@ -193,7 +193,7 @@ class Supervisor:
         left_s = math.inf if self._mode.is_steered else self._left_s()
         if left_s > 0:
             self._assign_slots()
-        self._wait(min(POLL_S, max(left_s, 0.01)))
+        self._wait(min(POLL_S, max(left_s, 0.01)), self._jobs)
         for index, running in enumerate(self._jobs):
             yield from self._read_worker(index, running)
         self._searches.update()
@@ -252,10 +252,13 @@ class Supervisor:
             slots -= self._trials.running + self._collector.running
         self._slots.give(max(1, slots), self._left_s())
 
-    def _wait(self, timeout_s: float) -> None:
-        """Wait until a worker or a replay has sent something."""
+    def _wait(self, timeout_s: float, jobs: Iterable[RunningJob]) -> None:
+        """Wait until a replay or the worker of one of these jobs has sent something.
+
+        The caller must read those workers, or each further wait would end at once.
+        """
         fds = list(self._trials.fds)
-        for running in self._jobs:
+        for running in jobs:
             if running.worker is not None:
                 fds.extend(running.worker.fds)
         poller = select.poll()
@@ -330,7 +333,7 @@ class Supervisor:
         for _ in self._intake.release(self._jobs):
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._take_verdicts()
-                self._wait(POLL_S if self._trials.pending else 0.0)
+                self._wait(POLL_S if self._trials.pending else 0.0, ())
 
     def _handle_worker_crash(self, running: RunningJob, death: Death) -> Iterator[Envelope]:
         sha256 = None
@@ -411,7 +414,7 @@ class Supervisor:
             ):
                 break
             yield from map(self._envelope, extra.notices(urgent))
-            self._wait(POLL_S if repeating else 0.005)
+            self._wait(POLL_S if repeating else 0.005, repeating)
             for running in repeating:
                 yield from self._read_worker(self._jobs.index(running), running)
             yield from self._stop_workers([job for job in repeating if not self._is_repeating(job)])

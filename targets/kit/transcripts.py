@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import functools
 import inspect
 import io
 import os
@@ -32,6 +33,7 @@ _ROOT: Final = "<root>"
 _ITERATION: Final = (iter, next, anext)
 _PLAIN_ZONES: Final = (type(None), datetime.timezone)
 _LOOP: Final = ("import asyncio", "loop = asyncio.new_event_loop()")
+_real_path: Final = functools.cache(os.path.realpath)
 
 
 class WrittenCall(NamedTuple):
@@ -250,5 +252,5 @@ def _is_site(value: object) -> bool:
     """Return whether a value is a temporary folder, which has another path in each process."""
     if not isinstance(value, str | pathlib.Path):
         return False
-    is_temporary = str(value).startswith(f"{os.path.realpath(tempfile.gettempdir())}/")
+    is_temporary = str(value).startswith(f"{_real_path(tempfile.gettempdir())}/")
     return is_temporary and os.path.isdir(value)  # noqa: PTH112 - the name may be too long

@@ -57,9 +57,8 @@ def _examples() -> list[tuple[Pair, frozenset[str]]]:
         found.append((owed_pairs.hiding(_ANY_OTHER, kind), frozenset([kind, _NO_QUERY])))
     promised = (pair for pairs in promised_pairs.PAIRS.values() for pair in pairs)
     for pair in (*owed_pairs.examples(), *promised):
-        traits = _traits(pair, Features())
         # An example whose oddity has no name would take the blame for every other bug.
-        if pair.claim is Claim.HIDDEN and traits - _KINDS:
+        if pair.claim is Claim.HIDDEN and (traits := _traits(pair, Features())) - _KINDS:
             found.append((pair, traits))
     return sorted(found, key=lambda item: len(item[1] - _KINDS))
 
