@@ -14,6 +14,7 @@ from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.workers.instrumentation.coverage import branches_of
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
+_WIDE: Final = 8 * 4000
 _LEVELS: Final = 6
 """The number of inputs from which on a branch that they all take is not rare."""
 FRESH: Final = 12
@@ -101,7 +102,10 @@ class Pool:
         """Return a random entry by its weight. The pool must not be empty."""
         self._picks -= 1
         if self._picks < 0:
-            self._picks = 20 + len(self.entries) // 3
+            # Weighing takes longer with the many branches of a compiled program.
+            self._picks = (20 + len(self.entries) // 3) * (
+                1 + self._shared[0].bit_length() // _WIDE
+            )
             self._weigh()
         limits = self._limits
         point = self._random() * limits[-1]

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-import itertools
 import math
 
 from fuzzfarm.harness.workers.corpus.corpus_features import CorpusFeatures
 from fuzzfarm.harness.workers.instrumentation import feature_keys
 from fuzzfarm.harness.workers.instrumentation.coverage import Counters
+from fuzzfarm.targets.toolkit.servers.coverage.features import edges_of
 
 
 class StoredInputs:
@@ -26,8 +26,8 @@ class StoredInputs:
         buckets = features.to_bytes((features.bit_length() + 7) // 8, "little")
         for index in range(len(self._locations), len(buckets)):
             self._locations.append(feature_keys.key_of(self._counters.number_at(index), 0))
-        taken = itertools.compress(zip(self._locations, buckets, strict=False), buckets)
-        return {location | bucket.bit_length(): 0 for location, bucket in taken}
+        locations = self._locations
+        return {locations[at] | buckets[at].bit_length(): 0 for at in edges_of(buckets, 0)}
 
     def see(self, features: int, *, has_counts: bool) -> bool:
         """Record features that are new to this process. Return whether the corpus has them all."""
