@@ -27,7 +27,7 @@ FREE_S: Final = 2.0
 """The time that expensive texts may take in addition to their share."""
 _STATEMENT: Final = re.compile(r"(?i)\s*(?:select|insert|update|delete) +\w", re.ASCII)
 """The beginning of a text that is a statement, and no comment, in every dialect."""
-_SAME: Final = re.compile(rb"([\s\S]{1,12}?)\1{9}")
+_LONGEST_PART: Final = 12
 
 
 _expensive = Account("expensive texts", FREE_S)
@@ -58,8 +58,20 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def is_dear(body: bytes) -> bool:
-    """Return whether a text is expensive: it is long, or a part occurs ten times in a row."""
-    return len(body) > DEAR_BYTES or _SAME.search(body) is not None
+    """Return whether a text is expensive: it is long, or a part occurs ten times in a row.
+
+    >>> is_dear(b"(" + b"ab" * 10), is_dear(b"(" + b"ab" * 9 + b"a"), is_dear(bytes(9))
+    (True, False, False)
+    """
+    if len(body) > DEAR_BYTES:
+        return True
+    # A repetition equals itself after a shift. A regular expression takes five times as long.
+    number = int.from_bytes(body)
+    for size in range(1, min(_LONGEST_PART, len(body) // 10) + 1):
+        differences = (number ^ number >> 8 * size).to_bytes(len(body))
+        if differences.find(bytes(9 * size), size) >= 0:
+            return True
+    return False
 
 
 def _run(body: bytes, subject: Implementation) -> None:

@@ -29,6 +29,10 @@ class SharedCounters:
         """Return a copy of the counters."""
         return self._view.tobytes()
 
+    def read_unless(self, known: bytes) -> bytes:
+        """Return a copy of the counters, or `known` if they still have those values."""
+        return known if known.startswith(self._view) else self.read()
+
 
 class InlineCounters:
     """Counters in a section of one of the server's processes.
@@ -57,6 +61,10 @@ class InlineCounters:
     def read(self) -> bytes:
         """Return a copy of the counters, or nothing if the process has ended."""
         return self._read(self.size)
+
+    def read_unless(self, _known: bytes) -> bytes:
+        """Return a copy of the counters, without which they cannot be compared."""
+        return self.read()
 
     def _read(self, size: int) -> bytes:
         try:

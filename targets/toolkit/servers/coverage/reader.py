@@ -96,7 +96,7 @@ class ServerCoverage:
         """Return the edges since `begin`. An edge repeats if several processes have counted it."""
         found: list[int] = []
         for counters, start in zip(self._counters, self._starts, strict=True):
-            values = counters.read()
+            values = counters.read_unless(start)
             if edges := edges_beyond(values, start, counters.first_edge):
                 found += edges
                 self._latest[counters.first_edge] = values
