@@ -77,11 +77,11 @@ class TracedInputs(NamedTuple):
 
 
 def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
-    """Return the paths of the job's seeds and of the inputs in its stored corpus."""
+    """Return the paths of the job's seeds, of its stored corpus, and of its fixed examples."""
     kept = home.corpus(job.selected.found.name, job.corpus)
     return [
         path
-        for folder in (job.seeds, *job.saved_seeds, kept)
+        for folder in (job.seeds, *job.saved_seeds, kept, *job.examples)
         if folder.is_dir()
         for path in sorted(folder.iterdir())
         if path.is_file() and not path.name.startswith(".")
