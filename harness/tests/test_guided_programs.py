@@ -137,6 +137,15 @@ def test_the_projects_rust_flags_and_its_recursion_are_kept(tmp_path):
     assert "stack-overflow in keel::descend" in farm.triage("show", crash).stdout
 
 
+@pytest.mark.nightly
+def test_a_debug_build_of_rust_keeps_its_overflow_checks(tmp_path):
+    farm = programs.project_of(tmp_path, programs.SQL_IN_RUST)
+    replace(farm.project / "src/lib.rs", MARK, 'if sql.contains("LIMIT") { sql.len() - 99_999; }')
+    farm.hunt("run", "sql:total", "--minutes", "4", "--jobs", "1", crashes=1)
+    (crash,) = farm.crashes
+    assert "subtract with overflow" in farm.triage("show", crash).stdout
+
+
 @pytest.mark.parametrize(
     "entry",
     [

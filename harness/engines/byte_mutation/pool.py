@@ -14,7 +14,8 @@ from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.workers.instrumentation.coverage import branches_of
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
-_WIDE: Final = 8 * 4000
+_MANY_BRANCHES: Final = 4000
+"""The number of branches from which weighing takes so long that it is done less often."""
 _LEVELS: Final = 6
 """The number of inputs from which on a branch that they all take is not rare."""
 FRESH: Final = 12
@@ -102,10 +103,8 @@ class Pool:
         """Return a random entry by its weight. The pool must not be empty."""
         self._picks -= 1
         if self._picks < 0:
-            # Weighing takes longer with the many branches of a compiled program.
-            self._picks = (20 + len(self.entries) // 3) * (
-                1 + self._shared[0].bit_length() // _WIDE
-            )
+            width = 1 + self._shared[0].bit_length() // (8 * _MANY_BRANCHES)
+            self._picks = (20 + len(self.entries) // 3) * width
             self._weigh()
         limits = self._limits
         point = self._random() * limits[-1]
