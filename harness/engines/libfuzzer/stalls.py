@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import pathlib
 import signal
 from typing import Final
 
@@ -61,8 +60,4 @@ def end(session: BinarySession) -> Event | None:
 
 
 def _blocks(pid: int, number: int) -> bool:
-    try:
-        status = pathlib.Path(f"/proc/{pid}/status").read_bytes()
-    except OSError:  # it has ended
-        return False
-    return bool(int(status.partition(b"SigBlk:")[2][:18].strip() or b"0", 16) >> number - 1 & 1)
+    return bool(int(procfs.status_value(pid, "SigBlk") or "0", 16) >> number - 1 & 1)

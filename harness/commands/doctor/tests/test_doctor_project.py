@@ -232,9 +232,9 @@ def test_an_unreadable_file_is_reported_once(project):
 
 
 @pytest.mark.integration
-def test_only_the_flags_of_the_projects_toolchain_are_shown(project):
+def test_a_server_without_coverage_gets_the_setting_for_it(project):
     project(SERVER.format('["/bin/sh", "{port}"]'), {"go.mod": "module a\n"})
-    assert [line.split()[4] for line in examined()[1] if " flags for " in line] == ["Go"]
+    assert "give it `build` and `coverage = true`" in " ".join(examined()[1])
 
 
 @pytest.mark.integration
