@@ -68,7 +68,7 @@ TARGET = Target(
         "packets": Fuzz(
             check="fuzzfarm.targets.mysql.checks.packets:check",
             summary="packets, statement IDs and classes are read correctly, without an accident",
-            is_costly="fuzzfarm.targets.mysql.inputs.framing:is_large",
+            is_costly="fuzzfarm.targets.mysql.inputs.framing:is_costly",
             subjects=("reference", CODE),
         ),
         "classify": Fuzz(

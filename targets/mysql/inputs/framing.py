@@ -34,6 +34,9 @@ other. The third is added to the last sequence number.
 """
 AT_LIMIT: Final = b"\x80L"
 """The marker that pads the first payload to the reader's limit plus the third option byte."""
+MOST_WORK_BYTES: Final = 192 << 20
+"""The limit for the bytes in all calls of a reader, each of which may get the whole rest."""
+_COSTLY_WORK_BYTES: Final = 1 << 20
 
 
 class Numbering(enum.StrEnum):
@@ -85,6 +88,7 @@ def wire(
     packets: list[Packet] = []
     last = None
     rest = b""
+    work_bytes = 0
     for packet in Dialog.read(data).packets:
         if packet.claimed >= 0:
             rest = _header(packet.claimed, numbering.after(last)) + packet.payload
@@ -93,6 +97,9 @@ def wire(
         payload = dialog.grown(packet) if is_padded else packet.payload
         if last is None and data.startswith(AT_LIMIT) and 0 < limit < MAX_PAYLOAD:
             payload = payload.ljust(limit + data[len(AT_LIMIT)])
+        work_bytes += (len(packets) + 1) * len(payload)
+        if packets and work_bytes > MOST_WORK_BYTES:
+            break
         for start in range(0, len(payload) + 1, MAX_PAYLOAD):
             last = Packet(numbering.after(last), payload[start : start + MAX_PAYLOAD])
             packets.append(last)
@@ -101,11 +108,16 @@ def wire(
     return b"".join((*map(bytes, packets), rest))
 
 
-def is_large(data: bytes) -> bool:
-    """Return whether `wire` pads a packet of an input to about 16 MiB."""
-    if not dialog.may_be_large(data) or (data and data[0] & NUMBERED[0]):
+def is_costly(data: bytes) -> bool:
+    """Return whether the padding of an input makes a reader's calls take megabytes."""
+    if data and data[0] & NUMBERED[0]:
         return False
-    return Dialog.read(data).large
+    work_bytes = 0
+    for count, packet in enumerate(Dialog.read(data).packets, 1):
+        if packet.fourth < len(dialog.GROWTH):
+            padding = dialog.GROWTH[packet.fourth]
+            work_bytes += count * max(padding.value, padding.total)
+    return work_bytes > _COSTLY_WORK_BYTES
 
 
 def split(stream: bytes) -> tuple[list[Packet], bytes]:
