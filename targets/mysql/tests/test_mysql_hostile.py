@@ -1,6 +1,7 @@
 """The check `hostile` finds the accidents and leaks of a client, and passes a careful one."""
 
 import functools
+import gc
 import pathlib
 
 import pytest
@@ -138,4 +139,5 @@ def test_the_exported_test_of_an_accident_has_the_verdict_of_the_replay(tmp_path
     found = findings.demonstrated("mysql", "hostile", data, subject, run, [__name__])
     fixed = findings.source_of(found, ("indexes", "careful"))
     bug = exports.Bug("indexes", findings.source_of(found), [__name__], fixed_source=fixed)
+    gc.collect()  # otherwise the warning about those sockets would fail a later test
     assert exports.wrong_verdicts(tmp_path, [bug]) == []
