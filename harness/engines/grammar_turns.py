@@ -141,7 +141,8 @@ class GrammarTurns:
 
     def _read_parents(self) -> None:
         for folder in self._folders:
-            for name in sorted(set(os.listdir(folder)) - self._names):  # noqa: PTH208 - faster
+            names = os.listdir(folder)  # noqa: PTH208 - each turn lists thousands of known files
+            for name in sorted(set(names) - self._names):
                 self._names.add(name)
                 # The fuzzer may have replaced the file, and Go ignores one that it cannot read.
                 with contextlib.suppress(FileNotFoundError, ValueError):

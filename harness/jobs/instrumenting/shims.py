@@ -53,7 +53,8 @@ def _tools(path: str) -> Iterator[str]:
     """Yield the names of the installed tools. A shim for any other would mislead `configure`."""
     for folder in filter(os.path.isdir, path.split(os.pathsep)):
         if os.access(folder, os.R_OK):
-            yield from filter(_TOOL.fullmatch, os.listdir(folder))  # noqa: PTH208 - only names
+            names = (file.name for file in pathlib.Path(folder).iterdir())
+            yield from filter(_TOOL.fullmatch, names)
 
 
 def _script(name: str, folder: pathlib.Path) -> str:

@@ -71,7 +71,8 @@ def _clues(subject: Subject, settings: CommonSettings, used: tuple[str, ...]) ->
     if settings.path:  # the other modules of a harness are its helpers and tools
         modules = (described.project,) if described.project != settings.module else ()
     root = project_root()
-    is_home = str(root) in (os.path.expanduser("~"), "/")  # noqa: PTH111 - pathlib may raise
+    home = os.path.expanduser("~")  # noqa: PTH111 - pathlib raises without a home folder
+    is_home = str(root) in (home, "/")
     # A function or a harness from elsewhere has nothing to do with the tests of this project.
     is_inside = pathlib.Path(described.source).is_relative_to(root) or bool(settings.binary)
     uses_root = is_inside if harness else not modules

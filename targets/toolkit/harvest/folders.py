@@ -104,15 +104,15 @@ def _is_hidden(path: pathlib.PurePath) -> bool:
 
 
 def _in_folder(folder: pathlib.Path, largest: int) -> Iterator[bytes]:
-    for name in files_below(top := str(folder)):
-        path = f"{top}/{name}"
-        if not os.path.isfile(path) or "__MACOSX/" in name:  # noqa: PTH113 - there may be many
+    for name in files_below(str(folder)):
+        path = folder / name
+        if not os.path.isfile(path) or "__MACOSX/" in name:  # noqa: PTH113 - it never raises
             continue
-        if os.path.islink(path) and _leads_out(pathlib.Path(path), folder):  # noqa: PTH114
+        if path.is_symlink() and _leads_out(path, folder):
             _leave_out(path, "it is a link that leads out of the project")
             continue
         try:
-            with open(path, "rb", buffering=0) as file:  # noqa: PTH123 - as above
+            with path.open("rb", buffering=0) as file:
                 data = file.read(min(os.fstat(file.fileno()).st_size, largest))
         except OSError as error:
             raise FarmError(
@@ -129,7 +129,7 @@ def _leads_out(path: pathlib.Path, folder: pathlib.Path) -> bool:
     return not any(path.resolve().is_relative_to(it.resolve()) for it in (project_root(), folder))
 
 
-def _leave_out(path: str, reason: str) -> None:
+def _leave_out(path: pathlib.Path, reason: str) -> None:
     fix = f"to use it, add its folder to [{TABLE}]"
     print(f"left out: the seed {os.path.relpath(path)!r}: {reason}; {fix}", file=sys.stderr)
 

@@ -32,7 +32,7 @@ MOST_READ: Final = 600
 MOST_PARSED_BYTES: Final = 500_000
 """The amount of text of each kind that is parsed. It takes up to half a second."""
 MOST_LEXED_BYTES: Final = 300_000
-"""The same for tests in other languages. One file gets at most a third of it."""
+"""The amount of text that is read from tests in other languages. One file gets at most a third."""
 _WORDS: Final = re.compile(rb"[A-Za-z_ ]+")
 _HARNESS: Final = re.compile(r"LLVMFuzzerTestOneInput|fuzz_target!|atheris\.Setup")
 _RUST_TESTS: Final = re.compile(r"#\[cfg\(.*\btest\b.*\]\s*(?:pub )?mod \w+ *\{|#\[[\w:]*test\b")
