@@ -182,7 +182,7 @@ def test_the_curl_line_repeats_the_request_without_showing_the_secret(
     server.reply = (500, JSON, None)
     api = opened(password="NOTES_KEY", base_path="v2/", **settings)
     shown = violation(api, dataclasses.replace(create(body), query="a=[1] 2")).__notes__[-1]
-    assert "4711" not in shown
+    assert "4711" not in shown.replace(f":{server.server_port}/", "/")  # the port may be 44711
     line = shown.splitlines()[0].removeprefix("Request:")
     subprocess.run(["bash", "-c", line], check=True, capture_output=True, timeout=60)
     sent = ("POST", "/v2/notes?a=%5B1%5D%202", value, create(body).content)
